@@ -9,6 +9,7 @@ tern_library(tern_node
     configuration.cc
     configured_files.cc
     damaged_data.cc
+    expiry_watch.cc
     file_budget.cc
     force_new_cluster.cc
     hook_setup.cc

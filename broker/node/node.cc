@@ -298,6 +298,8 @@ void Node::LogResourceLimits() const {
 }
 
 void Node::SampleOverview() {
+  store_watch_.Poll();
+  expiry_watch_.Poll();
   overview_->Poll();
   topic_metrics_.Sample(admin::TopicMetrics::Clock::now());
 }
@@ -316,15 +318,28 @@ admin::StatusSources Node::GetStatusSources() {
   return {*calls_, peers_->lease(), [this] { return Ready(); }};
 }
 
-void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
-  const auto add_certificate = [&facts](const config::HostPort& bind, const tls::TlsLayer* tls) {
-    if (tls != nullptr)
-      facts.certificates.push_back({BindText(bind), tls->not_after(), tls->stale()});
+ExpiryWatch::Layers Node::ListTlsLayers() const {
+  ExpiryWatch::Layers layers;
+  const auto add = [&layers](const config::HostPort& bind, const tls::TlsLayer* layer) {
+    if (layer != nullptr) layers.emplace_back(BindText(bind), layer);
   };
   for (std::size_t i = 0; i < settings_.listeners.size() && !is_arbiter(); ++i) {
-    add_certificate(settings_.listeners[i].bind, listeners_.tls_layer(i));
+    add(settings_.listeners[i].bind, listeners_.tls_layer(i));
   }
-  add_certificate(settings_.admin.http, admin_->tls_layer());
+  add(settings_.admin.http, admin_->tls_layer());
+  return layers;
+}
+
+void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
+  facts.waits = store_watch_.ListWaits();
+  if (const admin::QuorumWatch* const quorum = peers_->quorum()) {
+    facts.reachable = quorum->GetStatus().reachable;
+    facts.broken_links = quorum->ListBrokenLinks();
+  }
+  facts.expiring = expiry_watch_.ListExpiring();
+  for (const auto& [address, layer] : ListTlsLayers()) {
+    if (layer->stale()) facts.invalid_tls_listeners.push_back(address);
+  }
   facts.is_auth_breaker_open =
       authority_.http() != nullptr && authority_.http()->counters().open.Value() != 0;
   facts.failed_reloads = authority_.counters().failed_reloads.Value();
@@ -379,12 +394,15 @@ std::vector<std::string> Node::BindPorts() {
       peers_->quorum(), settings_.mqtt.sys_interval);
   metrics::AddNodeMetrics(metrics_, GetMetricSources());
   listeners_.RegisterMetrics(metrics_);
+  store_watch_.RegisterMetrics(metrics_);
+  expiry_watch_.RegisterMetrics(metrics_);
   accounts_.RegisterMetrics(metrics_);
   tenant_creator_->RegisterMetrics(metrics_);
   topic_metrics_.RegisterMetrics(metrics_);
   // Other nodes ask this one also where it has no port for people.
   admin::CallTable calls = MakeCalls();
   if (!settings_.admin.http.empty()) OpenAdminPort(std::move(calls));
+  expiry_watch_.Configure(settings_, settings_, ListTlsLayers());
   return addresses;
 }
 

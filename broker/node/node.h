@@ -23,6 +23,7 @@
 #include "broker/admin/api/api.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/handlers/status_calls.h"
+#include "broker/admin/handlers/store_watch.h"
 #include "broker/admin/handlers/topic_metrics.h"
 #include "broker/admin/metrics.h"
 #include "broker/admin/nodes/nodes.h"
@@ -49,6 +50,7 @@
 #include "broker/net/reactor.h"
 #include "broker/node/admin_port.h"
 #include "broker/node/configuration.h"
+#include "broker/node/expiry_watch.h"
 #include "broker/node/file_budget.h"
 #include "broker/node/listeners.h"
 #include "broker/node/peers.h"
@@ -140,7 +142,8 @@ class Node {
   [[nodiscard]] std::vector<net::Handshaker*> MakeHandshakers(
       const std::vector<net::Reactor*>& reactors);
   [[nodiscard]] admin::StatusSources GetStatusSources();
-  // Any thread: sets the certificates, hooks and bridges.
+  [[nodiscard]] ExpiryWatch::Layers ListTlsLayers() const;
+  // Any thread: sets the waits, links, certificates, hooks and bridges.
   void ReadServiceFacts(admin::NodeFacts& facts) const;
   // Requires the acceptor and the overview service.
   [[nodiscard]] metrics::NodeSources GetMetricSources();
@@ -196,6 +199,8 @@ class Node {
           : 0,
       admission::BatchScheduling::Clock::now(), admission::SetBatchPolicy};
   admin::TopicMetrics topic_metrics_;
+  admin::StoreWatch store_watch_{store_};
+  ExpiryWatch expiry_watch_;
   admin::Metrics metrics_;
   std::unique_ptr<admin::NodeCalls> calls_;
   std::unique_ptr<admin::Nodes> nodes_;  // null: a cluster of one

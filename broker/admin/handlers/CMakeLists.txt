@@ -12,6 +12,7 @@ tern_library(tern_admin_handlers
     quorum_watch.cc
     shard_calls.cc
     status_calls.cc
+    store_watch.cc
     topic_metrics.cc
     topic_metrics_calls.cc
   DEPS tern_base tern_accounts tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes

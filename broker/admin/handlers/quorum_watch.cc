@@ -16,9 +16,10 @@ constexpr auto kQuorumPollInterval = std::chrono::milliseconds(250);
 constexpr auto kQuorumLogDelay = std::chrono::seconds(2);
 constexpr auto kQuorumReminderInterval = std::chrono::minutes(1);
 
+// A node cannot tell dead peers from a partition, in which a recovery would split the cluster.
 constexpr char kQuorumAdvice[] =
-    ". Start them or repair the network. If they are gone for good, recover with "
-    "ternmq --force-new-cluster (recovery.md in the manual)";
+    ". Start them or repair the network. They may still be serving clients, so check them first "
+    "(runbooks.md#ternmqquorumlost in the manual)";
 
 std::string JoinNodeNames(const std::vector<std::string>& names) {
   std::string text;
@@ -171,7 +172,6 @@ QuorumStatus QuorumWatch::GetStatus() const {
     if (!status.lost) status.problem += " for shard " + std::to_string(group - 1);
     status.problem += ": " + missing;
     if (!has_lease && is_tls_unchecked) break;
-    // The others are not gone then, and a recovery here would split the cluster.
     status.problem += has_lease || rejection.empty() ? kQuorumAdvice : ". Cause: " + rejection;
     break;
   }
@@ -179,11 +179,26 @@ QuorumStatus QuorumWatch::GetStatus() const {
   return status;
 }
 
+std::vector<std::string> QuorumWatch::ListBrokenLinks() const {
+  const std::vector<peer::LaneReport> lanes = cluster_.channel.Report().lanes;
+  const QuorumStatus status = GetStatus();
+  std::vector<std::string> broken = status.unreachable;
+  for (const std::string& name : status.reachable) {
+    const auto is_down = [&](const peer::LaneReport& lane) {
+      return !lane.up && lane.node == name;
+    };
+    if (std::ranges::any_of(lanes, is_down)) broken.push_back(name);
+  }
+  return broken;
+}
+
 std::string QuorumWatch::ExplainMissingLease() const {
   const QuorumStatus status = GetStatus();
   if (status.lost) return status.problem;
   std::string text = "an election or this node's registration is pending";
-  if (!status.unreachable.empty()) text += "; unreachable: " + JoinNodeNames(status.unreachable);
+  if (const std::vector<std::string> broken = ListBrokenLinks(); !broken.empty()) {
+    text += "; no working link to: " + JoinNodeNames(broken);
+  }
   const std::scoped_lock lock(mutex_);
   if (!rejection_.empty()) return text + ". The last refusal: " + rejection_;
   return text + ". If this persists, see the node's log";

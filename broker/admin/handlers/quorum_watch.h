@@ -40,6 +40,8 @@ class QuorumWatch {
   void Poll(const std::string& rejection, bool is_tls_unchecked);
 
   [[nodiscard]] QuorumStatus GetStatus() const;
+  // The members with which at least one lane is down.
+  [[nodiscard]] std::vector<std::string> ListBrokenLinks() const;
   // For a node without a serving lease.
   [[nodiscard]] std::string ExplainMissingLease() const;
 

@@ -31,6 +31,8 @@ inline constexpr ProblemKind
     kDrainedNodeDown{"node_down", kWarning, "node", "#ternmqnodedown"},
     kNodeUnreachable{"node_unreachable", kCritical, "node", "#ternmqnodedown"},
     kNodeCutOff{"node_cut_off", kCritical, "node", "#ternmqnodecutoff"},
+    kLinkBroken{"link_broken", kCritical, "link", "#a-link-is-broken"},
+    kStoreStuck{"store_stuck", kCritical, "node", "#ternmqstorestuck"},
     kDiskFull{"disk_full", kCritical, "node", "#ternmqdiskfull"},
     kMemoryHigh{"memory_high", kWarning, "node", "#ternmqmemoryhigh"},
     kMemoryFull{"memory_full", kCritical, "node", "#ternmqmemoryfull"},
