@@ -69,6 +69,7 @@ void Node::Reload(const config::Settings& now, std::vector<std::string>& problem
   listeners_.Reload();
   admin_->ReloadCertificates();
   UseLimits(now);
+  expiry_watch_.Configure(settings_, now, ListTlsLayers());
   hooks_.ClearCaches();
   tenants_->SetDefaults(now.tenancy.defaults);
   file_definitions_->Reload(now);
