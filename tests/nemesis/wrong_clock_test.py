@@ -44,12 +44,12 @@ class WrongClockTest(unittest.TestCase):
                 wait_for(lambda: any(all(word in line for word in ("node=tern-0", "peer=tern-1", "clocks"))
                                      for line in node.log().splitlines()), "a sentence that names both", 30)
                 wait_for(lambda: "Cause: the TLS handshake" in node.log(), "the cause of the lost quorum", 30)
-                self.assertNotIn("force-new-cluster", node.log() + node.get("/readyz")[1])
+                self.assertNotIn("Start them", node.log() + node.get("/readyz")[1])
                 clock.set(0)
                 node.await_ready(60)
                 for other in nodes[1:]:
                     other.kill()
-                wait_for(lambda: "force-new-cluster" in node.log(), "the advice for nodes that are gone", 30)
+                wait_for(lambda: "Start them" in node.log(), "the advice for nodes that are gone", 30)
 
     def test_nodes_redial_and_stop_after_their_clocks_were_set_back(self):
         nodes = Cluster(3, {"cluster.shards": 3})
