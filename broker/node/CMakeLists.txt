@@ -19,6 +19,7 @@ tern_library(tern_node
     node_access.cc
     node_reload.cc
     peers.cc
+    readiness.cc
     serve.cc
     service_notifier.cc
     start_failure.cc

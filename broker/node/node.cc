@@ -435,6 +435,9 @@ void Node::OpenListeners() {
         *sessions_[0], metrics::MakeSysTopics(GetMetricSources(), settings_.mqtt.sys_interval));
     sys_publisher_->Start();
   }
+  readiness_ = std::make_unique<ReadinessCheck>(
+      ReadinessCheck::Sources{*acceptor_, handshakers_, sessions_, store_, listeners_, file_budget_,
+                              peers_->lease() == nullptr ? &storage_.data().journal() : nullptr});
   serving_ = true;
   bridges_->Apply(settings_.bridges);
   if (is_arbiter()) log::Info("this node is an arbiter and opens no MQTT listeners");
@@ -449,7 +452,8 @@ admin::CallTable Node::MakeCalls() {
   calls.Describe(admin::AdminService());
   calls_->AddTo(calls);
   admin::AddHookCalls(calls_->name(), settings_.hooks, hooks_, calls);
-  admin::AddConfigCalls(configuration_, calls);
+  admin::AddConfigCalls(
+      configuration_, [this] { return file_definitions_->ListUnapplied(); }, calls);
   admin::AddBridgeCalls(*calls_, *bridges_, calls);
   const admin::StatusSources sources = GetStatusSources();
   admin::AddStatusCalls(sources, calls);
@@ -539,8 +543,10 @@ std::string_view Node::WhyBridgesAreBlocked() {
 
 admin::Health Node::Ready() const {
   if (!serving_) return {false, "not listening"};
+  std::string stall = readiness_->Check();
   if (std::string reason = peers_->ExplainNotServing(); !reason.empty())
     return {false, std::move(reason)};
+  if (!stall.empty()) return {false, std::move(stall)};
   if (disk_.full()) return {false, "the disk of the data directory is full"};
   if (pressure_.level() == admission::Pressure::kFull) {
     // Every replica holds the same backlog. If all reported 503, a load balancer would keep out

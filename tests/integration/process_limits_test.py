@@ -48,12 +48,13 @@ class Resources(LimitTest):
         before = set(os.listdir(tables))
         clients[0].publish_acked("t", b"m", retain=True)
         wait_for(lambda: any(name.endswith(".sst") for name in set(os.listdir(tables)) - before), "a checkpoint")
-        self.assertEqual(self.broker.get("/readyz")[0], 200)
+        wait_for(lambda: "limit on open files" in self.broker.get("/readyz")[1], "/readyz to name the limit", 60, 0.25)
 
         for client in clients[:10]:
             client.disconnect()
         wait_for(lambda: self.broker.metric("ternmq_connections_closed_total") == 10, "the sockets to be closed")
         self.client()
+        self.assertEqual(self.broker.get("/readyz")[0], 200)
 
     def test_one_reactor_for_each_cpu_of_the_affinity_mask(self):
         self.start({"node.threads": 0}, preexec=lambda: os.sched_setaffinity(0, {min(os.sched_getaffinity(0))}))

@@ -11,3 +11,4 @@ tern_test(shard_groups LIBS tern_node SOURCES shard_groups_test.cc shard_threads
 if(NOT TERN_SANITIZE)
   tern_test(monotonic_waits LIBS tern_monotonic_waits SOURCES monotonic_waits_test.cc)
 endif()
+tern_test(stall_timer LIBS tern_base SOURCES stall_timer_test.cc)
