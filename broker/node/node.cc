@@ -211,9 +211,21 @@ Node::~Node() {
   storage_.Close();
 }
 
+admission::DiskWatch::Device Node::MakeDiskDevice() {
+  const auto get_working_bytes = [this] {
+    return storage_.GetWorkingBytes(static_cast<std::uint64_t>(pressure_.log_bytes.Value()));
+  };
+  const auto reclaim = [this] {
+    store_.PostToAll([](replica::ShardLoop& loop) { loop.hosting().host()->HastenCheckpoint(); });
+    storage_.ScheduleCompaction();
+  };
+  return {[this] { return storage_.FreeBytes(); }, [this] { return storage_.WaitsForRoom(); },
+          get_working_bytes, reclaim};
+}
+
 void Node::MakeDefinitionServices() {
-  definitions_ =
-      std::make_unique<admin::DefinitionService>(*calls_, accounts_, settings_.node.data_dir);
+  definitions_ = std::make_unique<admin::DefinitionService>(
+      *calls_, accounts_, [this] { return storage_.GetUsableBytes(); });
   tenants_ = std::make_unique<admin::TenantService>(*calls_, accounts_, *definitions_);
   tenants_->SetDefaults(settings_.tenancy.defaults);
   tenant_creator_ = std::make_unique<admin::TenantCreator>(*tenants_);
@@ -248,10 +260,8 @@ bool Node::Start(const std::function<bool()>& stopped) {
   memory_watch_ = std::make_unique<admission::MemoryWatch>(
       *acceptor_, admission::BudgetOf(settings_.node.memory), pressure_, std::move(memory));
   memory_watch_->Begin();
-  disk_watch_ = std::make_unique<admission::DiskWatch>(
-      *acceptor_, settings_.storage.free_bytes_min, disk_,
-      admission::DiskWatch::Device{[this] { return storage_.FreeBytes(); },
-                                   [this] { return storage_.WaitsForRoom(); }});
+  disk_watch_ = std::make_unique<admission::DiskWatch>(*acceptor_, settings_.storage.free_bytes_min,
+                                                       disk_, MakeDiskDevice());
   disk_watch_->Begin();
   LogResourceLimits();
   if (!peers_->Join(*admin_, stopped)) return false;
@@ -345,6 +355,7 @@ void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
   facts.failed_reloads = authority_.counters().failed_reloads.Value();
   facts.hooks = admin::DescribeHooks(settings_.hooks, hooks_);
   facts.unapplied_definitions = file_definitions_->ListProblems();
+  facts.stream_excess = definitions_->ExplainDiskExcess();
   facts.bridges = admin::DescribeBridges(calls_->name(), *bridges_);
 }
 
@@ -547,7 +558,11 @@ admin::Health Node::Ready() const {
   if (std::string reason = peers_->ExplainNotServing(); !reason.empty())
     return {false, std::move(reason)};
   if (!stall.empty()) return {false, std::move(stall)};
-  if (disk_.full()) return {false, "the disk of the data directory is full"};
+  if (disk_.full()) {
+    // Replicas fill up together, and a load balancer must still let their subscribers in.
+    const auto free_bytes = static_cast<std::uint64_t>(disk_watch_->free_bytes().Value());
+    return {storage_.CanDeletingRelieve(free_bytes), "the disk of the data directory is full"};
+  }
   if (pressure_.level() == admission::Pressure::kFull) {
     // Every replica holds the same backlog. If all reported 503, a load balancer would keep out
     // the subscribers that can end the pressure.

@@ -144,6 +144,7 @@ class Node {
   [[nodiscard]] std::vector<net::Handshaker*> MakeHandshakers(
       const std::vector<net::Reactor*>& reactors);
   [[nodiscard]] admin::StatusSources GetStatusSources();
+  [[nodiscard]] admission::DiskWatch::Device MakeDiskDevice();
   [[nodiscard]] ExpiryWatch::Layers ListTlsLayers() const;
   // Any thread: sets the waits, links, certificates, hooks and bridges.
   void ReadServiceFacts(admin::NodeFacts& facts) const;

@@ -269,6 +269,9 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] bool disk_full() const noexcept {
     return environment_.disk != nullptr && environment_.disk->full();
   }
+  [[nodiscard]] bool LacksDiskSpace(std::size_t payload_bytes, bool retain) const noexcept {
+    return environment_.disk != nullptr && environment_.disk->Rejects(payload_bytes, retain);
+  }
   // Whether the topic's tenant has reached max_stored_bytes.
   [[nodiscard]] bool IsTenantFull(std::string_view topic) {
     if (!topic.starts_with('$') || ledger_ == nullptr) return false;

@@ -31,6 +31,10 @@ void CheckResources(const NodeFacts& facts, v1::NodeFindings& findings) {
   if (facts.is_disk_full) {
     add(problem::kDiskFull, " has a full disk, and rejects QoS 1 and 2 publishes");
   }
+  if (!facts.stream_excess.empty()) {
+    *findings.add_items() =
+        MakeProblem(problem::kStreamsExceedDisk, facts.node, facts.stream_excess, facts.node);
+  }
   if (facts.is_auth_breaker_open) {
     add(problem::kAuthUnavailable,
         " cannot reach auth.http.url, and refuses the logins that need it");

@@ -37,6 +37,7 @@ struct NodeFacts {
   std::string node;
   std::int64_t now_s = 0;  // since the Unix epoch
   bool is_disk_full = false;
+  std::string stream_excess;  // why the streams do not fit the disk; empty if they do
   std::uint64_t memory_bytes = 0;
   std::uint64_t memory_budget_bytes = 0;
   std::vector<Wait> waits;             // the longest first

@@ -34,6 +34,7 @@ inline constexpr ProblemKind
     kLinkBroken{"link_broken", kCritical, "link", "#a-link-is-broken"},
     kStoreStuck{"store_stuck", kCritical, "node", "#ternmqstorestuck"},
     kDiskFull{"disk_full", kCritical, "node", "#ternmqdiskfull"},
+    kStreamsExceedDisk{"streams_exceed_disk", kWarning, "node", "#streams-exceed-the-disk"},
     kMemoryHigh{"memory_high", kWarning, "node", "#ternmqmemoryhigh"},
     kMemoryFull{"memory_full", kCritical, "node", "#ternmqmemoryfull"},
     kQueueFull{"queue_full", kWarning, "client", "#ternmqmessagesdropped"},
