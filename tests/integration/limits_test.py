@@ -65,7 +65,7 @@ LIMITS = {
     "Filters of a stream": BAD_DEFINITION,
     "Queues and sinks of a stream": DEFINITION_TOTALS,
     "Partitions": DEFINITION_TOTALS,
-    "`max_bytes`": ShownBy("integration/full_disk_test.py", "FullDiskTest"),
+    "`max_bytes`": ShownBy("integration/full_disk_test.py", "FreeingSpaceTest"),
     "Messages in a stream": Scenario(streams.fill_stream),
     "`ack_timeout`, and pauses between attempts": BAD_DEFINITION,
     "Subscriptions of a client to streams and queues": Scenario(streams.fill_stream_subscriptions),
@@ -86,7 +86,7 @@ LIMITS = {
         Scenario(nodes.flap, {"limits.flapping_connects": 3, "limits.flapping_window": "30s", "limits.flapping_ban": "1s"}),
 
     "Memory budget": MEMORY,
-    "Free disk space": ShownBy("integration/full_disk_test.py", "FullDiskTest"),
+    "Free disk space": ShownBy("integration/full_disk_test.py", "FreeingSpaceTest"),
     "65 %": ShownBy("integration/admission_test.py", "test_a_backlog_larger_than_the_budget_fills_and_drains_within_it"),
     "80 %": MEMORY,
     "95 %": MEMORY,
