@@ -5,7 +5,7 @@ add_library(cluster_sim_lib STATIC scenario_placement.cc actor.cc bridge_checker
   scenario_upgrade.cc rewritten_log.cc scenario_limits.cc scenario_lives.cc scenario_messages.cc scenario_owners.cc scenario_stalls.cc scenario_states.cc scene.cc unrepaired.cc
   scenario_retained.cc scenario_routes.cc scenario_slow_disks.cc)
 target_sources(cluster_sim_lib PRIVATE stream_checker.cc stream_consumer.cc stream_faults.cc stream_plan.cc
-  retained_watch_link.cc tenant_checker.cc tenant_rig.cc wide_plan.cc work_count.cc)
+  canary.cc lasting_faults.cc liveness_checker.cc retained_watch_link.cc tenant_checker.cc tenant_rig.cc wide_plan.cc work_count.cc)
 target_link_libraries(cluster_sim_lib PUBLIC tern_options mqtt_sim_lib tern_node disk_testing peer_testing)
 
 add_executable(cluster_sim cluster_sim.cc memory_tables.cc)
