@@ -138,8 +138,7 @@ class ClusterPeers final : public Peers {
 
   void Poll() override {
     const bool has_lease = cluster_.licence().Good();
-    quorum_->Poll(has_lease ? std::string() : membership_.rejection(),
-                  membership_.is_tls_unchecked());
+    quorum_->Poll(has_lease ? std::string() : membership_.rejection());
     // Two old members have a quorum of their own after a recovery, so a lease proves nothing.
     if (quorum_->TakeForeignRejection()) membership_.RequireNotFenced(quorum_->GetPeerAddresses());
     if (has_lease) return membership_.CloseIdleConnections();

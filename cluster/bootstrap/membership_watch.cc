@@ -45,7 +45,6 @@ void MembershipWatch::RequireNotFenced(const std::vector<std::string>& addresses
 }
 
 void MembershipWatch::CloseIdleConnections() {
-  has_polled_ = false;
   if (std::chrono::steady_clock::now() > next_ + Meeting::kIdleMax) meeting_.reset();
 }
 
@@ -69,7 +68,6 @@ std::vector<life::Record> MembershipWatch::Poll() {
   for (const life::Founder& other : record.founders) places.push_back(MakePlace(other.address));
   std::vector<life::Record> records;
   rejection_.clear();
-  has_polled_ = true;
   for (const Meeting::Place& place : places) {
     bool handshake_failed = false;
     const auto admission = RequestAdmission(*meeting_, place, self, &handshake_failed);

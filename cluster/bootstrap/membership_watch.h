@@ -31,8 +31,6 @@ class MembershipWatch {
   void RequireNotFenced(const std::vector<std::string>& addresses) const;
   // Why a node rejected this one in the last Poll(); empty if none did.
   [[nodiscard]] const std::string& rejection() const { return rejection_; }
-  // Whether Poll() has yet to show if certificates keep this node from the others.
-  [[nodiscard]] bool is_tls_unchecked() const { return uses_tls() && !has_polled_; }
 
  private:
   static constexpr auto kPause = std::chrono::seconds(2);
@@ -47,7 +45,6 @@ class MembershipWatch {
   peer::Meeting::Bytes notice_;
   PeerErrorLog errors_;
   std::string rejection_;
-  bool has_polled_ = false;  // since this node last had a lease
   std::chrono::steady_clock::time_point next_ = std::chrono::steady_clock::now() + kPause;
 };
 

@@ -2,6 +2,7 @@
 
 #include <absl/synchronization/mutex.h>
 #include <grpc/support/log.h>
+#include <grpc/support/time.h>
 
 #include "storage/base/log.h"
 

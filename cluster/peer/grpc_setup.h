@@ -1,9 +1,9 @@
 // What channel and meeting have in common, which have the cluster's port one after the other.
 #pragma once
 
-#include <grpc/support/time.h>
-
 #include <chrono>
+
+struct gpr_timespec;
 
 namespace tern::peer {
 

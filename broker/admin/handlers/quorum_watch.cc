@@ -53,7 +53,8 @@ QuorumWatch::Members QuorumWatch::ReadMembers() const {
   for (const auto& [id, node] : directory.nodes().all()) {
     if (node.Gone() || id == member.self()) continue;
     members.peers.push_back(
-        {node.name, node.address, node.life == directory::Node::Life::kUp, node.Alive()});
+        {node.name, node.address, node.life == directory::Node::Life::kUp, node.Alive(),
+ member.view().connectivity.bad_links[directory::PlaceOf(id)]});
   }
   if (!directory.founded()) {
     for (const life::Founder& founder : cluster_.record.founders) {
@@ -77,7 +78,7 @@ QuorumWatch::Members QuorumWatch::ReadMembers() const {
   return members;
 }
 
-void QuorumWatch::Poll(const std::string& rejection, bool is_tls_unchecked) {
+void QuorumWatch::Poll(const std::string& rejection) {
   const Clock::time_point now = Clock::now();
   if (now < next_poll_) return;
   next_poll_ = now + kQuorumPollInterval;
@@ -90,7 +91,6 @@ void QuorumWatch::Poll(const std::string& rejection, bool is_tls_unchecked) {
     if (rejection_.empty() && has_older_peer) {
       rejection_ = "a peer is refused: " + std::string(peer::kOlderReleaseAdvice);
     }
-    is_tls_unchecked_ = is_tls_unchecked;
     refresh = !std::exchange(refreshing_, true);
   }
   if (refresh) {
@@ -152,7 +152,6 @@ QuorumStatus QuorumWatch::GetStatus() const {
   std::unique_lock lock(mutex_);
   const Members members = members_;
   const std::string rejection = rejection_;
-  const bool is_tls_unchecked = is_tls_unchecked_;
   lock.unlock();
   QuorumStatus status;
   for (const Members::Peer& other : members.peers) {
@@ -171,7 +170,6 @@ QuorumStatus QuorumWatch::GetStatus() const {
     status.problem = "quorum is lost";
     if (!status.lost) status.problem += " for shard " + std::to_string(group - 1);
     status.problem += ": " + missing;
-    if (!has_lease && is_tls_unchecked) break;
     status.problem += has_lease || rejection.empty() ? kQuorumAdvice : ". Cause: " + rejection;
     break;
   }
@@ -181,13 +179,16 @@ QuorumStatus QuorumWatch::GetStatus() const {
 
 std::vector<std::string> QuorumWatch::ListBrokenLinks() const {
   const std::vector<peer::LaneReport> lanes = cluster_.channel.Report().lanes;
-  const QuorumStatus status = GetStatus();
-  std::vector<std::string> broken = status.unreachable;
-  for (const std::string& name : status.reachable) {
+  const std::vector<std::string> unreachable = GetStatus().unreachable;
+  std::vector<std::string> broken;
+  const std::scoped_lock lock(mutex_);
+  for (const Members::Peer& other : members_.peers) {
     const auto is_down = [&](const peer::LaneReport& lane) {
-      return !lane.up && lane.node == name;
+      return !lane.up && lane.node == other.name;
     };
-    if (std::ranges::any_of(lanes, is_down)) broken.push_back(name);
+    if (other.has_bad_link || std::ranges::count(unreachable, other.name) != 0 ||
+        std::ranges::any_of(lanes, is_down))
+      broken.push_back(other.name);
   }
   return broken;
 }
@@ -223,6 +224,9 @@ void QuorumWatch::AddMetrics(Metrics& metrics) const {
   metrics.AddGauge("ternmq_quorum_lost",
                    "1 if this node reaches too few voters of the cluster directory or of a shard.",
                    {}, [lost = !status.problem.empty()] { return lost ? 1.0 : 0.0; });
+  metrics.AddGauge("ternmq_links_broken",
+                   "Peers to which this node's link is cut, slow, flapping or loses large packets.", {},
+                   [count = ListBrokenLinks().size()] { return static_cast<double>(count); });
   for (const bool reachable : {true, false}) {
     for (const std::string& name : reachable ? status.reachable : status.unreachable) {
       metrics.AddGauge("ternmq_peer_reachable", "1 if this node has a link to that cluster member.",

@@ -35,12 +35,11 @@ class QuorumWatch {
       : cluster_(cluster), store_(store) {}
 
   // Call at least once a second while the store runs: refreshes the membership and logs changes.
-  // `rejection` is why another node rejects this one, if any does. While `is_tls_unchecked`, a
-  // node without a lease gives no advice.
-  void Poll(const std::string& rejection, bool is_tls_unchecked);
+  // `rejection` is why another node rejects this one, if any does.
+  void Poll(const std::string& rejection);
 
   [[nodiscard]] QuorumStatus GetStatus() const;
-  // The members with which at least one lane is down.
+  // The members with which a lane is down, or whose link the probes have found bad.
   [[nodiscard]] std::vector<std::string> ListBrokenLinks() const;
   // For a node without a serving lease.
   [[nodiscard]] std::string ExplainMissingLease() const;
@@ -60,6 +59,7 @@ class QuorumWatch {
       std::string address;
       bool up = false;
       bool alive = false;
+      bool has_bad_link = false;
     };
     std::vector<Peer> peers;
     // Names of the voters of the directory, then of each shard that has replicas of its own.
@@ -80,7 +80,6 @@ class QuorumWatch {
   mutable std::mutex mutex_;
   Members members_;
   std::string rejection_;
-  bool is_tls_unchecked_ = false;
   bool refreshing_ = false;
 
   // The main thread's.

@@ -55,7 +55,8 @@ bool is_rolling = false;
 bool skips_unreached = false;
 
 Plan PlanOf(std::uint64_t seed, Fault fault) {
-  Plan plan = fault >= kFirstBridgeFault ? Plan::DrawBridged(seed) : draw(seed);
+  const bool needs_bridge = fault >= kFirstBridgeFault && fault < kFirstPlacementFault;
+  Plan plan = needs_bridge ? Plan::DrawBridged(seed) : draw(seed);
   if (wide) plan = Widen(plan);
   if (has_few_shards) plan = LimitShards(plan);
   if (is_rolling) plan = AddRollingUpgrade(plan);
