@@ -53,9 +53,11 @@ bool LeaderBalancer::RankNodes() {
 
 LeaderBalancer::Rank LeaderBalancer::RankNode(const directory::Node& node) const {
   if (node.life != directory::Node::Life::kUp) return Rank::kIneligible;
+  // This node's directory may list its previous process as up, or lack the end of this one.
+  const bool is_alive = member_.incarnation() != Incarnation(0) && !member_.is_reported_down();
   // A node that has deregistered has no links, and still transfers what it leads.
   const bool is_usable = node.id == member_.self()
-                             ? !environment_.is_resyncing() && !member_.is_reported_down()
+                             ? is_alive && !environment_.is_resyncing()
                              : member_.over() || environment_.is_linked(node.id);
   if (!is_usable) return Rank::kIneligible;
   if (node.duty != directory::Node::Duty::kFull) return Rank::kDraining;

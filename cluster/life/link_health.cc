@@ -99,8 +99,9 @@ std::string_view LinkHealth::Diagnose(std::uint64_t now_ms) const {
   if (!is_bad()) return {};
   if (Works(now_ms)) return "it keeps failing";
   if (first_heard_ms_ == 0 || now_ms < first_heard_ms_ + kFirstTrialMs) return {};
-  return now_ms < lanes_.front().due_ms ? "heartbeats pass, but large packets are lost or slow"
-                                        : "it is slow, or works in one direction only";
+  return now_ms < lanes_.front().due_ms
+             ? "it loses or delays large packets, or works in one direction only"
+             : "it is slow, or works in one direction only";
 }
 
 }  // namespace tern::life

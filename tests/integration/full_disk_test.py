@@ -10,6 +10,7 @@ from lost_quorum_test import run_ternctl
 from problems_test import await_problems
 from raw_client import PUBACK, PUBLISH, Closed, RawClient, unique
 from support.cluster import Cluster
+from support.seed import RANDOM
 
 MIB = 1 << 20
 QUOTA_EXCEEDED = 0x97
@@ -126,7 +127,7 @@ class FreeingSpaceTest(OwnBrokerTest):
     """The broker's own data fills the disk, and only the means of the runbook free it."""
 
     SETTINGS = {"storage.free_bytes_min": "16MiB", "storage.checkpoint_interval": "1d", "cluster.shards": 2}
-    PAYLOAD = os.urandom(200_000)
+    PAYLOAD = RANDOM.randbytes(200_000)
 
     def make_data_dir(self):
         self.device = Device(self, "180m")

@@ -52,9 +52,9 @@ QuorumWatch::Members QuorumWatch::ReadMembers() const {
   Members members;
   for (const auto& [id, node] : directory.nodes().all()) {
     if (node.Gone() || id == member.self()) continue;
-    members.peers.push_back(
-        {node.name, node.address, node.life == directory::Node::Life::kUp, node.Alive(),
- member.view().connectivity.bad_links[directory::PlaceOf(id)]});
+    members.peers.push_back({node.name, node.address, node.life == directory::Node::Life::kUp,
+                             node.Alive(),
+                             member.view().connectivity.bad_links[directory::PlaceOf(id)]});
   }
   if (!directory.founded()) {
     for (const life::Founder& founder : cluster_.record.founders) {
@@ -225,8 +225,8 @@ void QuorumWatch::AddMetrics(Metrics& metrics) const {
                    "1 if this node reaches too few voters of the cluster directory or of a shard.",
                    {}, [lost = !status.problem.empty()] { return lost ? 1.0 : 0.0; });
   metrics.AddGauge("ternmq_links_broken",
-                   "Peers to which this node's link is cut, slow, flapping or loses large packets.", {},
-                   [count = ListBrokenLinks().size()] { return static_cast<double>(count); });
+                   "Peers to which this node's link is cut, slow, flapping or loses large packets.",
+                   {}, [count = ListBrokenLinks().size()] { return static_cast<double>(count); });
   for (const bool reachable : {true, false}) {
     for (const std::string& name : reachable ? status.reachable : status.unreachable) {
       metrics.AddGauge("ternmq_peer_reachable", "1 if this node has a link to that cluster member.",

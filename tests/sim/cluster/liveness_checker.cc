@@ -33,7 +33,8 @@ void LivenessChecker::Step() {
 }
 
 void LivenessChecker::StepUntil(const std::string& what, const std::function<bool()>& holds) {
-  for (const Micros end = now_ + 30 * kSecond; !holds(); Step()) {
+  // A link's longest probation, and the time to rejoin.
+  for (const Micros end = now_ + 40 * kSecond; !holds(); Step()) {
     if (now_ >= end) return verdicts_.push_back({"G14", "not reached", what});
   }
 }
@@ -114,6 +115,13 @@ void LivenessChecker::CheckLiveness(const std::optional<LinkPattern>& pattern) {
     verdicts_.push_back({"G14", "no progress", std::move(violation)});
   for (const LinkFault& fault : faults.links) SetLink(fault, /*is_faulty=*/false);
   Tell(mqtt::Kind::kTrouble, "run", "repairs the lasting faults");
+  Heal();
+  StepUntil("all nodes serve after the repair", [this] {
+    for (std::size_t place = 0; place < count(); ++place) {
+      if (At(place) == nullptr || !At(place)->serves()) return false;
+    }
+    return true;
+  });
 }
 
 void LivenessChecker::Inject(const NodeFault& fault) {

@@ -22,7 +22,7 @@ class LivenessChecker : public Nodes {
   void Step() override;
   // Before any fault: waits for all nodes, and creates a durable session in every shard.
   void PrepareCanaries();
-  // Without a pattern, the core and the faults are random. Heal() must follow.
+  // Without a pattern, the core and the faults are random. They are repaired at the end.
   void CheckLiveness(const std::optional<LinkPattern>& pattern);
 
   [[nodiscard]] const std::vector<mqtt::Verdict>& liveness_verdicts() const { return verdicts_; }
