@@ -68,7 +68,8 @@ bool Controller::IsSteady() const {
 }
 
 NodeCondition Controller::GetCondition() const {
-  return {lease_until_ms_ != 0, view_.slow_write_ms >= kHungDiskMs, stalls_.is_hung()};
+  const std::uint64_t write_ms = std::max(view_.slow_write_ms, loops_.front().last.slow_write_ms);
+  return {lease_until_ms_ != 0, write_ms >= kHungDiskMs, stalls_.is_hung()};
 }
 
 // A leader has a quorum, so it reaches a voter of the serving set. This goes by the Raft role,
@@ -87,12 +88,15 @@ void Controller::MaybeTransferToServingSet() {
 
 void Controller::MergeReports() {
   store_ = loops_.front().last;
+  store_.slow_write_ms = 0;
   stalls_ = {};
   for (const LoopState& loop : loops_) {
     store_.applied = std::min(store_.applied, loop.last.applied);
     if (loop.last.incarnation != store_.incarnation) store_.incarnation = Incarnation(0);
     store_.is_up = store_.is_up && loop.last.is_up;
-    store_.slow_write_ms = std::max(store_.slow_write_ms, loop.last.slow_write_ms);
+    // The result goes to the first loop, which must not count its own write twice.
+    if (&loop != &loops_.front())
+      store_.slow_write_ms = std::max(store_.slow_write_ms, loop.last.slow_write_ms);
     if (loop.stalls.silent_ms() > stalls_.silent_ms()) stalls_ = loop.stalls;
   }
   if (stalls_.is_stalled()) store_.demoted.push_back(self_);

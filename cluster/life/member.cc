@@ -168,11 +168,8 @@ void Member::SendReport() {
   report.is_up = known_.contains(self_) && known_.at(self_).is_up;
   report.checkpoints = host_->checkpoint_counters().rounds.Value();
   report.wants_checkpoint = own_seats_.wants_checkpoint();
-  if (range_.is_first()) {
-    AddNodesTo(report);
-  } else {
-    report.slow_write_ms = group::GetSlowPendingMs(host_->write_timer().sample());
-  }
+  report.slow_write_ms = group::GetSlowPendingMs(host_->write_timer().sample());
+  if (range_.is_first()) AddNodesTo(report);
   controller_.reports(range_.loop).Put(std::move(report));
 }
 
