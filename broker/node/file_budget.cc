@@ -81,14 +81,13 @@ void RaiseOpenFileLimit() {
             {{"soft", limit.rlim_cur}, {"hard", limit.rlim_max}, {"error", error}});
 }
 
-bool HasRoomForClients(const FileBudget& budget) {
+void RequireRoomForClients(const FileBudget& budget) {
   const int lowest_free = ::open("/", O_PATH | O_CLOEXEC);
   if (lowest_free >= 0) ::close(lowest_free);
-  return lowest_free >= 0 && static_cast<std::uint32_t>(lowest_free) < budget.client_fd_limit;
-}
-
-void RequireRoomForClients(const FileBudget& budget) {
-  if (budget.limit >= kOpenFileLimitMin && HasRoomForClients(budget)) return;
+  if (budget.limit >= kOpenFileLimitMin && lowest_free >= 0 &&
+      static_cast<std::uint32_t>(lowest_free) < budget.client_fd_limit) {
+    return;
+  }
   throw std::runtime_error("the limit of " + std::to_string(budget.limit) +
                            " open files leaves none for clients; raise the hard limit (ulimit -n, "
                            "LimitNOFILE, --ulimit nofile)");

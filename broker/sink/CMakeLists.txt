@@ -20,7 +20,6 @@ tern_library(tern_sink
     sinks.cc
     target.cc
     template.cc
-    tls_files.cc
     value.cc
     writer.cc
     writer_source.cc

@@ -26,8 +26,7 @@ class DirectoryLeadership final : private directory::Leader::Duties {
     const directory::Directory& directory;
     group::Host& host;
     const PlacementMonitor& placement;
-    const StoreReport& store;          // always the latest
-    const Connectivity& connectivity;  // likewise
+    const StoreReport& store;  // always the latest
     // To any node, this one included.
     std::function<void(const std::string& node, const Word& message)> send;
   };

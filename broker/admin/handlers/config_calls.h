@@ -2,14 +2,12 @@
 #pragma once
 
 #include <chrono>
-#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "broker/admin/api/call_table.h"
 #include "broker/config/load.h"
-#include "broker/config/unapplied.h"
 
 namespace tern::admin {
 
@@ -18,8 +16,7 @@ class ConfigSource {
  public:
   struct Reloaded {
     std::vector<config::Change> changes;
-    std::vector<std::string> problems;  // everything that was refused
-    std::vector<config::UnappliedEntry> unapplied = {};
+    std::vector<std::string> problems;
   };
 
   virtual ~ConfigSource() = default;
@@ -31,8 +28,6 @@ class ConfigSource {
 
 // The table has the admin service. `configuration` outlives it; null: the process has none that
 // could be shown.
-void AddConfigCalls(ConfigSource* configuration,
-                    const std::function<std::vector<config::UnappliedEntry>()>& list_unapplied,
-                    CallTable& table);
+void AddConfigCalls(ConfigSource* configuration, CallTable& table);
 
 }  // namespace tern::admin

@@ -64,7 +64,7 @@ void OverviewService::Poll() {
   Overview overview;
   const bool is_sampled = reporter_.HasLease() && CollectOverview(kSamplePatience, overview).done();
   if (is_sampled) {
-    problems_.CheckSample(overview, nodes_, kSamplePatience);
+    problems_.CheckSample(overview);
   } else {
     problems_.CheckLocalView();
     overview.Clear();

@@ -1,6 +1,6 @@
 #include "broker/admin/streams/definition_service.h"
 
-#include <algorithm>
+#include <filesystem>
 #include <random>
 #include <thread>
 #include <utility>
@@ -38,8 +38,8 @@ bool HasQueueStarted(const StreamStatus& status, const streams::Queue& queue) {
 }  // namespace
 
 DefinitionService::DefinitionService(NodeCalls& node, AccountService& accounts,
-                                     std::function<std::uint64_t()> read_disk_bytes)
-    : node_(node), accounts_(accounts), read_disk_bytes_(std::move(read_disk_bytes)) {
+                                     std::string data_dir)
+    : node_(node), accounts_(accounts), data_dir_(std::move(data_dir)) {
   accounts.replica().WatchDefinitions([&store = node.store()](const streams::Definitions& next) {
     store.shared().catalog_source.Publish(next);
     store.Wake();
@@ -67,10 +67,6 @@ void DefinitionService::SetFileEntries(FileEntries entries) {
 
 std::shared_ptr<const streams::Catalog> DefinitionService::ReadCatalog() const {
   return GetCatalog(node_);
-}
-
-std::string DefinitionService::ExplainDiskExcess() const {
-  return streams::ExplainDiskExcess(ReadCatalog()->definitions(), read_disk_bytes_(), node_.name());
 }
 
 Outcome DefinitionService::Change(const Edit& edit, std::chrono::seconds patience,
@@ -194,7 +190,9 @@ Outcome DefinitionService::AwaitQueueStarts(streams::Id after_id, streams::Id la
 
 Outcome DefinitionService::ReadNodeStatus(v1::DefinitionStatus& status) const {
   status.set_revision(ReadCatalog()->definitions().revision);
-  status.set_disk_bytes(std::max<std::uint64_t>(read_disk_bytes_(), 1));  // 0 would mean unknown.
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(data_dir_, error);
+  if (!error) status.set_disk_bytes(space.capacity);
   const std::lock_guard lock(mutex_);
   status.mutable_file_entries()->insert(file_entries_.begin(), file_entries_.end());
   return {};
