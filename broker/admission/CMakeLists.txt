@@ -7,6 +7,7 @@ tern_library(tern_admission
     ban_list.cc
     batch_scheduling.cc
     code_pages.cc
+    disk_plan.cc
     disk_watch.cc
     entrance.cc
     flapping.cc

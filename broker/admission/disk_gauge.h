@@ -1,8 +1,9 @@
-// Whether the node may take messages that have to be stored: one word that the watch writes and
-// that every reactor reads for each such message.
+// Whether the node may take messages that have to be stored. The watch writes it, and every
+// reactor reads it for each such message.
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 
 namespace tern::admission {
 
@@ -11,8 +12,18 @@ class DiskGauge {
   [[nodiscard]] bool full() const noexcept { return full_.load(std::memory_order_relaxed); }
   void Set(bool full) noexcept { full_.store(full, std::memory_order_relaxed); }
 
+  // The deletion of a retained message is always accepted.
+  [[nodiscard]] bool Rejects(std::uint64_t payload_bytes, bool retain) const noexcept {
+    if (retain && payload_bytes == 0) return false;
+    return full() || payload_bytes > payload_bytes_max_.load(std::memory_order_relaxed);
+  }
+  void LimitPayloads(std::uint64_t bytes) noexcept {
+    payload_bytes_max_.store(bytes, std::memory_order_relaxed);
+  }
+
  private:
   std::atomic<bool> full_{false};
+  std::atomic<std::uint64_t> payload_bytes_max_{UINT64_MAX};
 };
 
 }  // namespace tern::admission

@@ -101,6 +101,7 @@ struct Identity {
   std::shared_ptr<const RuleList> rules;
   std::uint64_t credential_mark = 0;  // of the file's entry that let it in; see Gate::StillKnows
   std::int64_t valid_for_s = 0;       // seconds from the verdict until it is nobody; 0: for good
+  std::int64_t expires_at_s = 0;      // Unix time at which its token expires; 0: never
   // From the hook that authenticated the client.
   std::vector<std::pair<std::string, std::string>> attributes = {};
   std::uint32_t max_payload_size = 0;  // 0: no limit of its own

@@ -59,7 +59,7 @@ Verdict JwtProvider::Check(const Credentials& credentials) const {
   identity->verified = true;
   identity->provider = name();
   identity->rules = std::move(checked.token->rules);
-  identity->valid_for_s = checked.token->expires_at_s - now_s;
+  identity->expires_at_s = checked.token->expires_at_s;
   Verdict verdict{Reason::kSuccess, {}, "", std::move(identity)};
   verdict.tenant = std::move(checked.token->tenant);
   return verdict;

@@ -133,6 +133,7 @@ void Bridge::OnClaimed(const session::ClaimAnswer& answer) {
   }
   if (step_ == Step::kActivating) return Activate(answer);
   if (step_ != Step::kStandby) return Prepare(answer);
+  NoteRunner(definition_hash_);
   announced_ = false;
   changes_tenant_ = HasOtherTenant(session_id_, definition_.tenant, answer.filters);
   if (changes_tenant_) {
@@ -148,6 +149,7 @@ void Bridge::OnClaimed(const session::ClaimAnswer& answer) {
 
 void Bridge::NoteRunner(std::uint64_t definition_hash) {
   if (definition_hash == 0) return;
+  monitor_->running_definition = definition_hash;
   const bool differs = definition_hash != definition_hash_;
   if (differs && monitor_->definition_differs.Value() == 0) {
     log::Warn(
@@ -181,7 +183,6 @@ void Bridge::Prepare(const session::ClaimAnswer& answer) {
 void Bridge::FinishPreparing() {
   if (!std::exchange(announced_, true)) {
     log::Info("bridge runs on this node", {{"bridge", definition_.name}});
-    monitor_->definition_differs.Set(0);
     local_.PublishRetained(MakeLocalState(false));
   }
   ScheduleDial();

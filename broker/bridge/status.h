@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <mutex>
@@ -69,6 +70,7 @@ class Monitor {
   FlowCounters in;
   Counter connects;          // accepted by the remote broker
   Gauge definition_differs;  // 1 while the running node has another definition than this one
+  std::atomic<std::uint64_t> running_definition{0};  // its hash, as last seen
 
  private:
   const std::string name_;

@@ -26,7 +26,7 @@ constexpr Setting<StreamSpec> kStreamSettings[] = {
   {"max_age", [](StreamSpec& s) -> Field { return &s.max_age; }, Form::kOrNever, kRecordAgeRange, Reload::kRunning,
    "Older messages are deleted, unless a queue or sink still needs them."},
   {"max_bytes", [](StreamSpec& s) -> Field { return &s.max_bytes; }, Form::kBytes, kStreamSizeRange, Reload::kRunning,
-   "Size limit, split evenly among the partitions. All streams, queues and dead letters together may take 70 % of the smallest disk. 0: chosen at creation: 1GiB, or less on a small disk."},
+   "Size limit, split evenly among the partitions. All streams, queues and dead letters together may take 70 % of what journal and reserve leave of the smallest disk. 0: chosen at creation: 1GiB, or less on a small disk."},
   {"full", [](StreamSpec& s) -> Field { return &s.full; }, Form::kPlain, {}, Reload::kRunning,
    "At max_bytes, delete the oldest messages or reject matching publishes."},
   {"keep_qos0", [](StreamSpec& s) -> Field { return &s.keep_qos0; }, Form::kPlain, {}, Reload::kRunning,

@@ -9,6 +9,7 @@ tern_library(tern_node
     configuration.cc
     configured_files.cc
     damaged_data.cc
+    expiry_watch.cc
     file_budget.cc
     force_new_cluster.cc
     hook_setup.cc
@@ -18,6 +19,7 @@ tern_library(tern_node
     node_access.cc
     node_reload.cc
     peers.cc
+    readiness.cc
     serve.cc
     service_notifier.cc
     start_failure.cc
@@ -29,5 +31,9 @@ tern_library(tern_node
        tern_admin_handlers tern_admin_search tern_admin_explain tern_admin_streams tern_admin_sinks tern_admin_tenants tern_accounts tern_metrics
        tern_bridge tern_net_dial tern_hook tern_hook_grpc tern_hook_vernemq tern_recovery tern_sink tern_upgrade)
 
+# An object library, because the linker would not take from an archive what only shared libraries call.
+add_library(tern_monotonic_waits OBJECT monotonic_waits.cc)
+target_link_libraries(tern_monotonic_waits PRIVATE tern_options ${CMAKE_DL_LIBS})
+
 add_executable(ternmq main.cc)
-target_link_libraries(ternmq PRIVATE tern_node tern_options)
+target_link_libraries(ternmq PRIVATE tern_monotonic_waits tern_node tern_options)

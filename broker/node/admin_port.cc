@@ -25,6 +25,11 @@ std::vector<net::Network> GetAdminProxyNetworks(const config::Settings& settings
   return NetworksOf(networks);
 }
 
+void AddReadyMetric(admin::Metrics& metrics, std::function<double()> read) {
+  metrics.AddGauge("ternmq_ready", "1 while /readyz answers 200; always 0 on an arbiter.", {},
+                   std::move(read));
+}
+
 }  // namespace
 
 AdminPort::AdminPort(const config::Settings& settings)
@@ -32,6 +37,7 @@ AdminPort::AdminPort(const config::Settings& settings)
       proxy_from_(GetAdminProxyNetworks(settings)),
       api_([this] { return "the node is " + DescribeStart(); }) {
   metrics::AddStartupMetrics(metrics_, [this] { return GetQuorum(); });
+  AddReadyMetric(metrics_, [] { return 0.0; });
 }
 
 void AdminPort::Open() {
@@ -86,8 +92,8 @@ void AdminPort::Close() {
   certificate_files_.reset();
 }
 
-void AdminPort::ReloadCertificates() {
-  if (certificate_files_ != nullptr) certificate_files_->ReloadAll();
+void AdminPort::ReloadCertificates(std::vector<std::string>& problems) {
+  if (certificate_files_ != nullptr) certificate_files_->ReloadAll(problems);
 }
 
 void AdminPort::RegisterMetrics(admin::Metrics& metrics) const {
@@ -115,7 +121,8 @@ void AdminPort::WaitForQuorum(const admin::QuorumWatch& quorum) {
   quorum_ = &quorum;
 }
 
-void AdminPort::Serve(const admin::Metrics& metrics, admin::Probes probes, admin::Api* api) {
+void AdminPort::Serve(admin::Metrics& metrics, admin::Probes probes, admin::Api* api) {
+  AddReadyMetric(metrics, [ready = probes.ready] { return ready().ok ? 1.0 : 0.0; });
   if (server_ != nullptr) server_->Switch(metrics, std::move(probes), api);
 }
 

@@ -34,7 +34,7 @@ class AdminPort {
   // Waits for the requests in progress.
   void Close();
   // Reloads the TLS files in the background. They are also reloaded when they change.
-  void ReloadCertificates();
+  void ReloadCertificates(std::vector<std::string>& problems);
   // Makes `api` accept JWTs, if `jwt` has keys. Returns the problems of the key files, in which
   // case the previous keys stay in force.
   [[nodiscard]] std::vector<std::string> ConfigureJwt(const config::AdminJwt& jwt, admin::Api& api);
@@ -45,7 +45,7 @@ class AdminPort {
   // The last phase. `quorum` must stay valid until Close().
   void WaitForQuorum(const admin::QuorumWatch& quorum);
   // Ends the start. The arguments must stay valid until Close().
-  void Serve(const admin::Metrics& metrics, admin::Probes probes, admin::Api* api);
+  void Serve(admin::Metrics& metrics, admin::Probes probes, admin::Api* api);
 
   // 0 while closed.
   [[nodiscard]] std::uint16_t port() const { return server_ ? server_->port() : 0; }

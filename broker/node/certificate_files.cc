@@ -17,15 +17,20 @@ void CertificateFiles::Stop() {
   loop_.Join();
 }
 
-void CertificateFiles::ReloadAll() {
-  loop_.PostCall([this] {
-    for (Watched& watched : watched_) Reload(watched);
-  });
+void CertificateFiles::ReloadAll(std::vector<std::string>& problems) {
+  const std::scoped_lock lock(mutex_);
+  for (Watched& watched : watched_) {
+    for (const tls::Complaint& problem : Reload(watched)) {
+      problems.push_back("listener " + watched.listener + ": tls." + problem.key + ": " +
+                         problem.sentence);
+    }
+  }
 }
 
 void CertificateFiles::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
   (void)timer;
   (void)now_ms;
+  const std::scoped_lock lock(mutex_);
   for (Watched& watched : watched_) Look(watched);
   loop_.ArmAfter(timer_, kLookMs);
 }
@@ -35,7 +40,7 @@ void CertificateFiles::Look(Watched& watched) {
   if (watched.layer->FilesChanged() || retry) Reload(watched);
 }
 
-void CertificateFiles::Reload(Watched& watched) {
+std::vector<tls::Complaint> CertificateFiles::Reload(Watched& watched) {
   watched.looks_since_refusal = 0;
   tls::Complaints complaints;
   const bool done = watched.layer->Reload(complaints);
@@ -54,6 +59,7 @@ void CertificateFiles::Reload(Watched& watched) {
     log::Info("certificates reloaded",
               {{"listener", watched.listener}, {"valid_until", watched.layer->not_after()}});
   }
+  return complaints.problems;
 }
 
 }  // namespace tern::node

@@ -1,10 +1,11 @@
-// The thread that reloads the files of TLS listeners: when it sees that they were replaced, and
-// when it is told to (SIGHUP). File I/O may block, so it has a thread of its own.
+// Reloads the files of TLS listeners when they were replaced, and when it is told to (SIGHUP). File
+// I/O may block, so it watches them on a thread of its own.
 //
 // Life: made by Listeners with its layers, which outlive it; Start()ed and Stop()ped by the node.
 #pragma once
 
 #include <cstdint>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -32,8 +33,8 @@ class CertificateFiles final : private net::TimerOwner {
   // Does nothing without layers.
   void Start();
   void Stop();
-  // Any thread: reloads all now.
-  void ReloadAll();
+  // Reloads all on the caller's thread, and adds what was refused to `problems`.
+  void ReloadAll(std::vector<std::string>& problems);
 
  private:
   struct Watched {
@@ -44,8 +45,10 @@ class CertificateFiles final : private net::TimerOwner {
 
   void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;
   static void Look(Watched& watched);
-  static void Reload(Watched& watched);
+  // Returns the problems, which it has logged.
+  static std::vector<tls::Complaint> Reload(Watched& watched);
 
+  std::mutex mutex_;  // held while files are read
   std::vector<Watched> watched_;
   net::WorkerLoop loop_;
   net::Timer timer_;

@@ -11,12 +11,37 @@
 #include "storage/base/log.h"
 
 namespace tern::node {
+namespace {
+
+void LogReloadResult(const admin::ConfigSource::Reloaded& reloaded) {
+  for (const config::Change& change : reloaded.changes) {
+    if (!change.reloadable) {
+      log::Warn("changed setting requires a restart",
+                {{"key", change.key}, {"value", change.after}});
+    } else if (FindObstacle(change, reloaded.unapplied) == nullptr) {
+      log::Info("reloaded", {{"key", change.key}, {"value", change.after}});
+    }
+  }
+  for (const config::UnappliedEntry& entry : reloaded.unapplied) {
+    if (entry.is_refused) {
+      log::Error("configured entry is refused",
+                 {{entry.kind, entry.name}, {"reason", entry.reason}});
+    } else {
+      log::Info("configured entry is waiting",
+                {{entry.kind, entry.name}, {"reason", entry.reason}});
+    }
+  }
+  if (reloaded.problems.empty()) return log::Info("configuration reloaded");
+  log::Warn("configuration reloaded only in part", {{"refused", reloaded.problems.size()}});
+}
+
+}  // namespace
 
 Configuration::Configuration(config::Sources sources, config::Loaded loaded)
     : sources_(std::move(sources)), in_force_(std::move(loaded)) {}
 
 void Configuration::Reload(Node& node) {
-  config::Settings running;
+  config::Loaded running;
   {
     const std::lock_guard lock(mutex_);
     ++begun_;
@@ -24,11 +49,18 @@ void Configuration::Reload(Node& node) {
   Reloaded reloaded = ReadAgain();
   {
     const std::lock_guard lock(mutex_);
-    running = in_force_.settings;
+    running = in_force_;
   }
   const bool is_valid = reloaded.problems.empty();
-  node.Reload(running, reloaded.problems);
-  if (is_valid) log::Info("configuration reloaded");
+  reloaded.unapplied = node.Reload(running.settings, reloaded.problems);
+  for (std::string& problem : CheckClusterAndHookFiles(std::move(running))) {
+    log::Error(problem);
+    reloaded.problems.push_back(std::move(problem));
+  }
+  for (const config::UnappliedEntry& entry : reloaded.unapplied) {
+    if (entry.is_refused) reloaded.problems.push_back(entry.ToText());
+  }
+  if (is_valid) LogReloadResult(reloaded);
   const std::lock_guard lock(mutex_);
   done_ = begun_;
   last_ = std::move(reloaded);
@@ -51,14 +83,6 @@ Configuration::Reloaded Configuration::ReadAgain() {
     config::TakeOver(loaded.settings, in_force_.settings);
     KeepOrigins(loaded, changes);
     log::SetLevel(in_force_.settings.log.level);
-  }
-  for (const config::Change& change : changes) {
-    if (change.reloadable) {
-      log::Info("reloaded", {{"key", change.key}, {"value", change.after}});
-    } else {
-      log::Warn("changed setting requires a restart",
-                {{"key", change.key}, {"value", change.after}});
-    }
   }
   return {std::move(changes), {}};
 }

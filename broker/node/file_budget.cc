@@ -81,13 +81,14 @@ void RaiseOpenFileLimit() {
             {{"soft", limit.rlim_cur}, {"hard", limit.rlim_max}, {"error", error}});
 }
 
-void RequireRoomForClients(const FileBudget& budget) {
+bool HasRoomForClients(const FileBudget& budget) {
   const int lowest_free = ::open("/", O_PATH | O_CLOEXEC);
   if (lowest_free >= 0) ::close(lowest_free);
-  if (budget.limit >= kOpenFileLimitMin && lowest_free >= 0 &&
-      static_cast<std::uint32_t>(lowest_free) < budget.client_fd_limit) {
-    return;
-  }
+  return lowest_free >= 0 && static_cast<std::uint32_t>(lowest_free) < budget.client_fd_limit;
+}
+
+void RequireRoomForClients(const FileBudget& budget) {
+  if (budget.limit >= kOpenFileLimitMin && HasRoomForClients(budget)) return;
   throw std::runtime_error("the limit of " + std::to_string(budget.limit) +
                            " open files leaves none for clients; raise the hard limit (ulimit -n, "
                            "LimitNOFILE, --ulimit nofile)");

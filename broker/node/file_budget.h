@@ -27,7 +27,9 @@ struct FileBudget {
 // Raises the soft limit to the hard limit. Logs a warning if the system refuses.
 void RaiseOpenFileLimit();
 
-// Throws std::runtime_error if no descriptor below `client_fd_limit` is free.
+// Whether a descriptor below `client_fd_limit` is free.
+[[nodiscard]] bool HasRoomForClients(const FileBudget& budget);
+// Throws std::runtime_error if none is.
 void RequireRoomForClients(const FileBudget& budget);
 
 }  // namespace tern::node

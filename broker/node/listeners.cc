@@ -1,6 +1,8 @@
 #include "broker/node/listeners.h"
 
+#include <algorithm>
 #include <charconv>
+#include <ctime>
 #include <optional>
 #include <stdexcept>
 #include <utility>
@@ -102,6 +104,18 @@ std::vector<net::PipeLayer*> Listeners::LayersOf(std::size_t listener) const {
   if (tls_[listener] != nullptr) layers.push_back(tls_[listener].get());
   if (websocket_layers_[listener] != nullptr) layers.push_back(websocket_layers_[listener].get());
   return layers;
+}
+
+bool Listeners::RejectsAllCertificates(std::size_t listener) const {
+  const config::ListenerTls& keys = settings_[listener].tls;
+  if (tls_[listener] == nullptr || !keys.require_client_cert || !keys.psk_file.empty())
+    return false;
+  const auto have_expired = [](const std::vector<tls::Validity>& all) {
+    return !all.empty() &&
+           std::ranges::max(all, {}, &tls::Validity::not_after_s).not_after_s < std::time(nullptr);
+  };
+  tls::ValiditiesBySetting validities = tls_[listener]->validities();
+  return have_expired(validities["tls.crl"]) || have_expired(validities["tls.client_ca"]);
 }
 
 void Listeners::RegisterMetrics(admin::Metrics& metrics) const {

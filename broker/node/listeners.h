@@ -38,12 +38,14 @@ class Listeners {
   [[nodiscard]] const tls::TlsLayer* tls_layer(std::size_t listener) const {
     return tls_[listener].get();
   }
+  // Whether it requires a client certificate, and all its CRLs or all its CAs have expired.
+  [[nodiscard]] bool RejectsAllCertificates(std::size_t listener) const;
 
   // Around the time in which there are connections: certificates are watched and reloaded.
   void Start() { certificate_files_.Start(); }
   void Stop() { certificate_files_.Stop(); }
   // Any thread between the two: reads all certificates again.
-  void Reload() { certificate_files_.ReloadAll(); }
+  void Reload(std::vector<std::string>& problems) { certificate_files_.ReloadAll(problems); }
 
  private:
   [[nodiscard]] std::vector<net::PipeLayer*> LayersOf(std::size_t listener) const;

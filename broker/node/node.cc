@@ -211,9 +211,21 @@ Node::~Node() {
   storage_.Close();
 }
 
+admission::DiskWatch::Device Node::MakeDiskDevice() {
+  const auto get_working_bytes = [this] {
+    return storage_.GetWorkingBytes(static_cast<std::uint64_t>(pressure_.log_bytes.Value()));
+  };
+  const auto reclaim = [this] {
+    store_.PostToAll([](replica::ShardLoop& loop) { loop.hosting().host()->HastenCheckpoint(); });
+    storage_.ScheduleCompaction();
+  };
+  return {[this] { return storage_.FreeBytes(); }, [this] { return storage_.WaitsForRoom(); },
+          get_working_bytes, reclaim};
+}
+
 void Node::MakeDefinitionServices() {
-  definitions_ =
-      std::make_unique<admin::DefinitionService>(*calls_, accounts_, settings_.node.data_dir);
+  definitions_ = std::make_unique<admin::DefinitionService>(
+      *calls_, accounts_, [this] { return storage_.GetUsableBytes(); });
   tenants_ = std::make_unique<admin::TenantService>(*calls_, accounts_, *definitions_);
   tenants_->SetDefaults(settings_.tenancy.defaults);
   tenant_creator_ = std::make_unique<admin::TenantCreator>(*tenants_);
@@ -239,6 +251,8 @@ bool Node::Start(const std::function<bool()>& stopped) {
                                               std::move(handshakers));
   admission::MemoryWatch::Memory memory = admission::MemoryWatch::OfProcess();
   memory.give_back = [this, trim_heap = memory.give_back] {
+    // Otherwise only the next change frees removed filters, and rejected clients make none.
+    index_.Reclaim();
     storage_.data().tables().ReleaseCache();
     trim_heap();
   };
@@ -246,10 +260,8 @@ bool Node::Start(const std::function<bool()>& stopped) {
   memory_watch_ = std::make_unique<admission::MemoryWatch>(
       *acceptor_, admission::BudgetOf(settings_.node.memory), pressure_, std::move(memory));
   memory_watch_->Begin();
-  disk_watch_ = std::make_unique<admission::DiskWatch>(
-      *acceptor_, settings_.storage.free_bytes_min, disk_,
-      admission::DiskWatch::Device{[this] { return storage_.FreeBytes(); },
-                                   [this] { return storage_.WaitsForRoom(); }});
+  disk_watch_ = std::make_unique<admission::DiskWatch>(*acceptor_, settings_.storage.free_bytes_min,
+                                                       disk_, MakeDiskDevice());
   disk_watch_->Begin();
   LogResourceLimits();
   if (!peers_->Join(*admin_, stopped)) return false;
@@ -296,6 +308,8 @@ void Node::LogResourceLimits() const {
 }
 
 void Node::SampleOverview() {
+  store_watch_.Poll();
+  expiry_watch_.Poll();
   overview_->Poll();
   topic_metrics_.Sample(admin::TopicMetrics::Clock::now());
 }
@@ -314,20 +328,34 @@ admin::StatusSources Node::GetStatusSources() {
   return {*calls_, peers_->lease(), [this] { return Ready(); }};
 }
 
-void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
-  const auto add_certificate = [&facts](const config::HostPort& bind, const tls::TlsLayer* tls) {
-    if (tls != nullptr)
-      facts.certificates.push_back({BindText(bind), tls->not_after(), tls->stale()});
+ExpiryWatch::Layers Node::ListTlsLayers() const {
+  ExpiryWatch::Layers layers;
+  const auto add = [&layers](const config::HostPort& bind, const tls::TlsLayer* layer) {
+    if (layer != nullptr) layers.emplace_back(BindText(bind), layer);
   };
   for (std::size_t i = 0; i < settings_.listeners.size() && !is_arbiter(); ++i) {
-    add_certificate(settings_.listeners[i].bind, listeners_.tls_layer(i));
+    add(settings_.listeners[i].bind, listeners_.tls_layer(i));
   }
-  add_certificate(settings_.admin.http, admin_->tls_layer());
+  add(settings_.admin.http, admin_->tls_layer());
+  return layers;
+}
+
+void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
+  facts.waits = store_watch_.ListWaits();
+  if (const admin::QuorumWatch* const quorum = peers_->quorum()) {
+    facts.reachable = quorum->GetStatus().reachable;
+    facts.broken_links = quorum->ListBrokenLinks();
+  }
+  facts.expiring = expiry_watch_.ListExpiring();
+  for (const auto& [address, layer] : ListTlsLayers()) {
+    if (layer->stale()) facts.invalid_tls_listeners.push_back(address);
+  }
   facts.is_auth_breaker_open =
       authority_.http() != nullptr && authority_.http()->counters().open.Value() != 0;
   facts.failed_reloads = authority_.counters().failed_reloads.Value();
   facts.hooks = admin::DescribeHooks(settings_.hooks, hooks_);
   facts.unapplied_definitions = file_definitions_->ListProblems();
+  facts.stream_excess = definitions_->ExplainDiskExcess();
   facts.bridges = admin::DescribeBridges(calls_->name(), *bridges_);
 }
 
@@ -377,12 +405,15 @@ std::vector<std::string> Node::BindPorts() {
       peers_->quorum(), settings_.mqtt.sys_interval);
   metrics::AddNodeMetrics(metrics_, GetMetricSources());
   listeners_.RegisterMetrics(metrics_);
+  store_watch_.RegisterMetrics(metrics_);
+  expiry_watch_.RegisterMetrics(metrics_);
   accounts_.RegisterMetrics(metrics_);
   tenant_creator_->RegisterMetrics(metrics_);
   topic_metrics_.RegisterMetrics(metrics_);
   // Other nodes ask this one also where it has no port for people.
   admin::CallTable calls = MakeCalls();
   if (!settings_.admin.http.empty()) OpenAdminPort(std::move(calls));
+  expiry_watch_.Configure(settings_, settings_, ListTlsLayers());
   return addresses;
 }
 
@@ -415,6 +446,9 @@ void Node::OpenListeners() {
         *sessions_[0], metrics::MakeSysTopics(GetMetricSources(), settings_.mqtt.sys_interval));
     sys_publisher_->Start();
   }
+  readiness_ = std::make_unique<ReadinessCheck>(
+      ReadinessCheck::Sources{*acceptor_, handshakers_, sessions_, store_, listeners_, file_budget_,
+                              peers_->lease() == nullptr ? &storage_.data().journal() : nullptr});
   serving_ = true;
   bridges_->Apply(settings_.bridges);
   if (is_arbiter()) log::Info("this node is an arbiter and opens no MQTT listeners");
@@ -429,7 +463,8 @@ admin::CallTable Node::MakeCalls() {
   calls.Describe(admin::AdminService());
   calls_->AddTo(calls);
   admin::AddHookCalls(calls_->name(), settings_.hooks, hooks_, calls);
-  admin::AddConfigCalls(configuration_, calls);
+  admin::AddConfigCalls(
+      configuration_, [this] { return file_definitions_->ListUnapplied(); }, calls);
   admin::AddBridgeCalls(*calls_, *bridges_, calls);
   const admin::StatusSources sources = GetStatusSources();
   admin::AddStatusCalls(sources, calls);
@@ -519,9 +554,15 @@ std::string_view Node::WhyBridgesAreBlocked() {
 
 admin::Health Node::Ready() const {
   if (!serving_) return {false, "not listening"};
+  std::string stall = readiness_->Check();
   if (std::string reason = peers_->ExplainNotServing(); !reason.empty())
     return {false, std::move(reason)};
-  if (disk_.full()) return {false, "the disk of the data directory is full"};
+  if (!stall.empty()) return {false, std::move(stall)};
+  if (disk_.full()) {
+    // Replicas fill up together, and a load balancer must still let their subscribers in.
+    const auto free_bytes = static_cast<std::uint64_t>(disk_watch_->free_bytes().Value());
+    return {storage_.CanDeletingRelieve(free_bytes), "the disk of the data directory is full"};
+  }
   if (pressure_.level() == admission::Pressure::kFull) {
     // Every replica holds the same backlog. If all reported 503, a load balancer would keep out
     // the subscribers that can end the pressure.

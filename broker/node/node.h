@@ -23,6 +23,7 @@
 #include "broker/admin/api/api.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/handlers/status_calls.h"
+#include "broker/admin/handlers/store_watch.h"
 #include "broker/admin/handlers/topic_metrics.h"
 #include "broker/admin/metrics.h"
 #include "broker/admin/nodes/nodes.h"
@@ -49,9 +50,11 @@
 #include "broker/net/reactor.h"
 #include "broker/node/admin_port.h"
 #include "broker/node/configuration.h"
+#include "broker/node/expiry_watch.h"
 #include "broker/node/file_budget.h"
 #include "broker/node/listeners.h"
 #include "broker/node/peers.h"
+#include "broker/node/readiness.h"
 #include "broker/node/storage.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
@@ -122,8 +125,9 @@ class Node {
   // The thread of main, between the two: takes over limits and the memory budget from `now`, and
   // reads again what lies in files and can change while clients are connected: certificates; bans;
   // passwords, keys and access rules as a set; tokens of the admin API. What was not taken over is
-  // added to `problems`, but for certificates, of which the log tells.
-  void Reload(const config::Settings& now, std::vector<std::string>& problems);
+  // added to `problems`. Returns the entries of `now` that are not in force.
+  [[nodiscard]] std::vector<config::UnappliedEntry> Reload(const config::Settings& now,
+                                                           std::vector<std::string>& problems);
   // Where it listens, in the order of the settings, and the admin port (0: none); after Start().
   [[nodiscard]] const std::vector<std::uint16_t>& ports() const { return ports_; }
   [[nodiscard]] std::uint16_t admin_port() const { return admin_->port(); }
@@ -140,11 +144,14 @@ class Node {
   [[nodiscard]] std::vector<net::Handshaker*> MakeHandshakers(
       const std::vector<net::Reactor*>& reactors);
   [[nodiscard]] admin::StatusSources GetStatusSources();
-  // Any thread: sets the certificates, hooks and bridges.
+  [[nodiscard]] admission::DiskWatch::Device MakeDiskDevice();
+  [[nodiscard]] ExpiryWatch::Layers ListTlsLayers() const;
+  // Any thread: sets the waits, links, certificates, hooks and bridges.
   void ReadServiceFacts(admin::NodeFacts& facts) const;
   // Requires the acceptor and the overview service.
   [[nodiscard]] metrics::NodeSources GetMetricSources();
   void ReadBans(const std::string& file, std::vector<std::string>& problems);
+  void ReloadAccess(std::vector<std::string>& problems);
   void ReadAdminTokens(std::vector<std::string>& problems);
   void ReloadAdminJwt(const config::AdminJwt& jwt, std::vector<std::string>& problems);
   // What can be called over the admin port.
@@ -190,12 +197,15 @@ class Node {
   std::vector<std::uint16_t> ports_;
   std::unique_ptr<admission::MemoryWatch> memory_watch_;
   std::unique_ptr<admission::DiskWatch> disk_watch_;
+  std::unique_ptr<ReadinessCheck> readiness_;  // set before `serving_`
   admission::BatchScheduling scheduling_{
       settings_.node.batch_scheduling_rate > 0 && admission::MaySwitchPolicy()
           ? settings_.node.batch_scheduling_rate
           : 0,
       admission::BatchScheduling::Clock::now(), admission::SetBatchPolicy};
   admin::TopicMetrics topic_metrics_;
+  admin::StoreWatch store_watch_{store_};
+  ExpiryWatch expiry_watch_;
   admin::Metrics metrics_;
   std::unique_ptr<admin::NodeCalls> calls_;
   std::unique_ptr<admin::Nodes> nodes_;  // null: a cluster of one

@@ -1,11 +1,14 @@
 // What a running node takes over from its configuration and from the files that it names.
 
+#include <algorithm>
+#include <iterator>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "broker/admin/handlers/topic_metrics_calls.h"
+#include "broker/admin/handlers/waiting_bridges.h"
 #include "broker/node/admission_of.h"
 #include "broker/node/node.h"
 #include "storage/base/log.h"
@@ -65,20 +68,33 @@ void Node::UseLimits(const config::Settings& now) {
   }
 }
 
-void Node::Reload(const config::Settings& now, std::vector<std::string>& problems) {
-  listeners_.Reload();
-  admin_->ReloadCertificates();
+std::vector<config::UnappliedEntry> Node::Reload(const config::Settings& now,
+                                                 std::vector<std::string>& problems) {
+  listeners_.Reload(problems);
+  admin_->ReloadCertificates(problems);
   UseLimits(now);
+  expiry_watch_.Configure(settings_, now, ListTlsLayers());
   hooks_.ClearCaches();
   tenants_->SetDefaults(now.tenancy.defaults);
-  file_definitions_->Reload(now);
+  std::vector<config::UnappliedEntry> unapplied = file_definitions_->Reload(now);
   sinks_.Configure(now.sinks);
   ProtectStateTopics(now.bridges);
+  std::vector<bridge::Bridges::Entry> old_bridges = bridges_->List();
   bridges_->Apply(now.bridges);
   ReadBans(now.limits.ban_file, problems);
   ReadAdminTokens(problems);
   ReloadAdminJwt(now.admin.jwt, problems);
   admin::CountTopics(now.admin.topic_metrics, *calls_, topic_metrics_);
+  ReloadAccess(problems);
+  if (nodes_ != nullptr) {
+    std::ranges::move(
+        admin::ListWaitingBridges(*nodes_, *bridges_, std::move(old_bridges), now.bridges),
+        std::back_inserter(unapplied));
+  }
+  return unapplied;
+}
+
+void Node::ReloadAccess(std::vector<std::string>& problems) {
   const std::shared_ptr<const auth::AccessSet> access =
       authority_.Reload(settings_.listeners, problems);
   if (access == nullptr) return;

@@ -1,6 +1,7 @@
 #include "broker/node/storage.h"
 
 #include <algorithm>
+#include <filesystem>
 
 #include "broker/node/admission_of.h"
 #include "broker/node/file_budget.h"
@@ -28,8 +29,26 @@ bool IsFileMissing(disk::Files& files, const char* name) {
   return files.Open(name, disk::OpenMode::kRead, file).kind() == Status::Kind::kNotFound;
 }
 
-home::Options OptionsOf(const config::Settings& settings, const Chosen& chosen,
-                        const std::optional<Membership>& membership) {
+// Without the blocks that are reserved for root. The largest number if it is unknown.
+std::uint64_t ReadDiskCapacity(const config::Settings& settings) {
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(settings.node.data_dir, error);
+  if (error || space.capacity == 0) return UINT64_MAX;
+  return space.capacity - space.free + space.available;
+}
+
+admission::DiskPlan PlanDisk(const config::Settings& settings) {
+  const config::Storage& storage = settings.storage;
+  admission::DiskPlan plan{
+      storage.segment_bytes, storage.journal_bytes,
+      std::max(PlanMemory(settings.node).stall_bytes, storage.journal_bytes / 4 * 5),
+      storage.free_bytes_min};
+  plan.FitJournal(ReadDiskCapacity(settings));
+  return plan;
+}
+
+home::Options OptionsOf(const config::Settings& settings, const admission::DiskPlan& plan,
+                        const Chosen& chosen, const std::optional<Membership>& membership) {
   const config::Storage& storage = settings.storage;
   home::Options options;
   options.folder = settings.node.data_dir;
@@ -42,19 +61,20 @@ home::Options OptionsOf(const config::Settings& settings, const Chosen& chosen,
     options.shards = membership->record.shards;
     options.membership = {membership->self.disk, membership->record.cluster};
   }
-  options.journal.segment_bytes = storage.segment_bytes;
-  if (storage.grow_segments) {
+  options.journal.segment_bytes = plan.segment_bytes;
+  if (storage.grow_segments || plan.segment_bytes < storage.segment_bytes) {
     options.journal.large_segment_bytes =
         config::Storage::SegmentBytesMin(settings.mqtt.max_packet_size);
   }
-  options.journal.spare_bytes_max = storage.journal_bytes;
+  options.journal.spare_bytes_max = plan.journal_bytes;
   options.journal.inbox_bytes_max = PlanMemory(settings.node).journal_inbox_bytes;
   if (!storage.sync.always()) {
     options.journal.sync = journal::SyncMode::kInterval;
     options.journal.interval = storage.sync.interval;
   }
   options.tables.memory_bytes = storage.table_memory;
-  options.tables.free_bytes_min = storage.free_bytes_min;
+  // Checkpoints use the reserve, because no space is freed without them.
+  options.tables.free_bytes_min = std::min<std::uint64_t>(storage.free_bytes_min / 2, 4U << 20U);
   options.tables.open_files = PlanFileBudget(settings).table_files;
   return options;
 }
@@ -80,8 +100,8 @@ void VerifyDataBeforeJoin(const config::Settings& settings, disk::Files& files) 
     status = home::RequireNoData(files, settings.node.data_dir);
   } else if (status.ok() && identity.complete) {
     std::unique_ptr<home::DataDirectory> data;
-    status =
-        home::DataDirectory::Open(files, OptionsOf(settings, {false, false}, std::nullopt), data);
+    status = home::DataDirectory::Open(
+        files, OptionsOf(settings, PlanDisk(settings), {false, false}, std::nullopt), data);
     if (status.ok()) RequireStandaloneData(files, *data);
   }
   if (!status.ok()) bootstrap::RejectDataDirectory(status.sentence());
@@ -131,6 +151,7 @@ Storage::Storage(const config::Settings& settings, const Chosen& chosen, const J
     : settings_(settings),
       lock_(settings.node.data_dir),
       files_(settings.node.data_dir),
+      plan_(PlanDisk(settings)),
       membership_(VerifyAndJoin(settings, files_, join)) {
   // This node has its place. First of all, because the new state may need the room.
   if (membership_) {
@@ -138,7 +159,7 @@ Storage::Storage(const config::Settings& settings, const Chosen& chosen, const J
     if (!aside.ok()) log::Warn(aside.sentence());
   }
   const Status status =
-      home::DataDirectory::Open(files_, OptionsOf(settings, chosen, membership_), data_);
+      home::DataDirectory::Open(files_, OptionsOf(settings, plan_, chosen, membership_), data_);
   if (!status.ok()) throw disk::DataDirError(status);
   if (settings.cluster.AsksForOldFormat()) {
     const Status noted = replica::NoteUpgradedBoot(files_, data_->identity().boot);
@@ -163,14 +184,13 @@ Storage::~Storage() {
 
 replica::Backing Storage::backing() {
   group::CheckpointOptions checkpoints;
-  checkpoints.log_bytes_max = settings_.storage.journal_bytes;
+  checkpoints.log_bytes_max = plan_.journal_bytes;
   checkpoints.young_bytes_max = settings_.storage.young_bytes;
   constexpr std::uint64_t kMiB = std::uint64_t{1} << 20U;
   checkpoints.group_dirty_bytes =
       std::max(std::clamp(settings_.storage.young_bytes, 8 * kMiB, 32 * kMiB),
                settings_.storage.young_bytes / 4);
-  checkpoints.stall_bytes =
-      std::max(PlanMemory(settings_.node).stall_bytes, settings_.storage.journal_bytes / 4 * 5);
+  checkpoints.stall_bytes = plan_.stall_bytes;
   checkpoints.interval_ms =
       static_cast<std::uint64_t>(settings_.storage.checkpoint_interval.count()) * 1000;
   raft::Limits limits;
@@ -205,6 +225,25 @@ std::optional<std::uint64_t> Storage::FreeBytes() {
   std::uint64_t bytes = 0;
   if (!files_.FreeBytes(bytes).ok()) return std::nullopt;
   return bytes;
+}
+
+std::uint64_t Storage::GetWorkingBytes(std::uint64_t log_bytes) const {
+  return plan_.GetWorkingBytes(log_bytes, data_->tables().GetCompactionSpace().bytes);
+}
+
+std::uint64_t Storage::GetUsableBytes() const {
+  return plan_.GetUsableBytes(ReadDiskCapacity(settings_),
+                              data_->tables().GetCompactionSpace().bytes_max);
+}
+
+bool Storage::CanDeletingRelieve(std::uint64_t free_bytes) const {
+  return plan_.free_bytes_min != 0 && !WaitsForRoom() &&
+         free_bytes + data_->tables().GetFileBytes() >= plan_.free_bytes_min / 4 * 5;
+}
+
+void Storage::ScheduleCompaction() {
+  disk::IoPool::Task task = [this] { data_->tables().CompactDeletions(); };
+  static_cast<void>(io_.TryRun(task));
 }
 
 void Storage::Close() {

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "broker/admission/disk_plan.h"
 #include "broker/config/settings.h"
 #include "broker/node/cluster_settings.h"
 #include "broker/store/loop/shard_groups.h"
@@ -60,6 +61,13 @@ class Storage {
   [[nodiscard]] bool WaitsForRoom() const {
     return data_->journal().GetState() == journal::State::kFull;
   }
+  // Any thread; see admission::DiskPlan.
+  [[nodiscard]] std::uint64_t GetWorkingBytes(std::uint64_t log_bytes) const;
+  [[nodiscard]] std::uint64_t GetUsableBytes() const;
+  // Any thread. Whether deleting stored data could make a full disk accept publishes again.
+  [[nodiscard]] bool CanDeletingRelieve(std::uint64_t free_bytes) const;
+  // Any thread. Runs table::Engine::CompactDeletions() on the I/O pool, unless its queue is full.
+  void ScheduleCompaction();
 
   // The groups have ended: runs what is queued, makes the journal durable, closes the tables.
   void Close();
@@ -68,6 +76,7 @@ class Storage {
   const config::Settings& settings_;
   disk::DataDirLock lock_;
   disk::RealFiles files_;
+  const admission::DiskPlan plan_;
   disk::IoPool io_;
   std::optional<Membership> membership_;
   std::unique_ptr<home::DataDirectory> data_;

@@ -172,4 +172,10 @@ void CheckBridgeFiles(config::Loaded& loaded) {
   }
 }
 
+std::vector<std::string> CheckClusterAndHookFiles(config::Loaded loaded) {
+  CheckClusterTlsFiles(loaded);
+  CheckHookTlsFiles(loaded);
+  return std::move(loaded.problems);
+}
+
 }  // namespace tern::node

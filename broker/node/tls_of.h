@@ -19,5 +19,7 @@ namespace tern::node {
 void CheckTlsFiles(config::Loaded& loaded);
 // The part for bridges alone, for a reload.
 void CheckBridgeFiles(config::Loaded& loaded);
+// The problems of the files of cluster.tls and hooks, which gRPC and libcurl reread by themselves.
+[[nodiscard]] std::vector<std::string> CheckClusterAndHookFiles(config::Loaded loaded);
 
 }  // namespace tern::node

@@ -347,7 +347,8 @@ void Client::SendAway(Reason reason, std::string_view why) {
 void Client::SayWhy(Reason reason, std::string_view why) {
   if (!accepted_ || terms_.version != mqtt::Version::k5 || state_ != State::kConnected) return;
   mqtt::Disconnect disconnect;
-  disconnect.reason = reason;
+  // Only CONNACK may say "server unavailable" [MQTT-3.14.2-1].
+  disconnect.reason = reason == Reason::kServerUnavailable ? Reason::kServerBusy : reason;
   if (terms_.request_problem_information) disconnect.properties.reason_string = why;
   Send(connection_, terms_, disconnect);
 }
@@ -462,7 +463,7 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
   if (state_ != State::kConnected) return false;
 
   if (replay_ != nullptr && now_ms >= replay_->hold_deadline_ms()) StopHoldingLive();
-  if (subject_ != nullptr && now_ms >= subject_->expires_at_ms()) {
+  if (subject_ != nullptr && now_ms >= sessions_.WatchExpiry(*subject_)) {
     Close(Reason::kNotAuthorized, "the credentials have expired", net::CloseCause::kTimeout,
           "auth");
     return true;
@@ -519,7 +520,7 @@ void Client::ArmTimer(std::uint64_t now_ms) {
   }
   if (inbound_.waiting_since_ms())
     due = std::min(due, *inbound_.waiting_since_ms() + kUnansweredMsMax);
-  if (subject_ != nullptr) due = std::min(due, subject_->expires_at_ms());
+  if (subject_ != nullptr) due = std::min(due, sessions_.WatchExpiry(*subject_));
   if (replay_ != nullptr) due = std::min(due, replay_->hold_deadline_ms());
   const std::uint64_t soonest =
       now_ms + (connection_.reactor().input_suspended() ? kSuspendedRecheckMs : 1);

@@ -187,7 +187,11 @@ void Client::AccessChanged() {
 }
 
 void Client::CheckStillKnown() {
-  if (subject_ == nullptr || sessions_.gate().StillKnows(subject_->identity())) return;
+  if (subject_ == nullptr) return;
+  if (state_ == State::kConnected && subject_->identity().expires_at_s != 0) {
+    ArmTimer(sessions_.now_ms());  // The wall clock may have been set.
+  }
+  if (sessions_.gate().StillKnows(subject_->identity())) return;
   sessions_.gate().counters().revoked.Add();
   Close(Reason::kNotAuthorized, "the client's credentials were revoked",
         net::CloseCause::kRequested, "auth.password_file");

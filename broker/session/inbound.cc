@@ -104,7 +104,7 @@ std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
         gate.Authorize(subject, auth::Action::kPublish, topic))) [[unlikely]] {
     return ExplainDenial(topic, subject);
   }
-  if (publish.qos != QoS::k0 && sessions().disk_full()) {
+  if (publish.qos != QoS::k0 && sessions().LacksDiskSpace(publish.payload.size(), publish.retain)) {
     return Rejection{Reason::kQuotaExceeded, DropReason::kDiskFull,
                      "cannot store the message: the disk is full"};
   }

@@ -22,6 +22,14 @@ constexpr std::size_t kStillKnownPerTurn = 1000;
 // for ever: what it acknowledges on the same connection may be what frees memory.
 constexpr std::uint64_t kPauseHighMs = 50;
 constexpr std::uint64_t kPauseFullMs = 1000;
+// How often a reactor that has seen a token looks for a step of the wall clock, and the smallest
+// step that counts.
+constexpr std::int64_t kWallClockCheckMs = 1000;
+
+std::int64_t MeasureWallOffsetMs(std::uint64_t loop_ms) {
+  return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1) -
+         static_cast<std::int64_t>(loop_ms);
+}
 
 std::uint64_t NextRandom(std::uint64_t& state) noexcept {
   // splitmix64
@@ -137,6 +145,23 @@ void Sessions::UseAccess(std::shared_ptr<const auth::AccessSet> access) {
   for (const auto& client : clients_) {
     if (client != nullptr) client->AccessChanged();
   }
+  still_known_ = 0;
+  environment_.reactor.TurnAgain();
+}
+
+std::uint64_t Sessions::WatchExpiry(const auth::Subject& subject) {
+  const std::int64_t expires_at_s = std::min(subject.identity().expires_at_s, INT64_MAX / 2000);
+  if (expires_at_s == 0) return subject.expires_at_ms();
+  const std::int64_t offset_ms = MeasureWallOffsetMs(now_ms());
+  wall_offset_ms_ = std::min(wall_offset_ms_, offset_ms);
+  if (!wall_clock_timer_.armed()) Arm(wall_clock_timer_, now_ms() + kWallClockCheckMs);
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(expires_at_s * 1000 - offset_ms, 0));
+}
+
+void Sessions::CheckWallClock() {
+  Arm(wall_clock_timer_, now_ms() + kWallClockCheckMs);
+  if (MeasureWallOffsetMs(now_ms()) - kWallClockCheckMs < wall_offset_ms_) return;
+  wall_offset_ms_ = INT64_MAX;
   still_known_ = 0;
   environment_.reactor.TurnAgain();
 }
@@ -324,6 +349,7 @@ void Sessions::LogEnd(const End& end) {
 
 void Sessions::OnTimer(net::Timer& timer, std::uint64_t now) {
   if (&timer == &pressure_timer_) return ResumeOverloaded();
+  if (&timer == &wall_clock_timer_) return CheckWallClock();
   if (&timer == &retained_timer_) return ResumeRetainedPublishers();
   LogSuppressedConnects(connect_lines_.TakeSuppressed(std::chrono::milliseconds(now)));
   TellSuppressed(end_lines_.TakeSuppressed(std::chrono::milliseconds(now)));

@@ -172,6 +172,9 @@ class Sessions final : public net::HandlerFactory,
   // New files that say who may do what: in force for everybody from now on; clients whom they do
   // not know any more are let go in the turns that follow.
   void UseAccess(std::shared_ptr<const auth::AccessSet> access);
+  // The loop time at which the subject's credentials expire; UINT64_MAX: never. If a step of the
+  // wall clock brings that time forward, Client::CheckStillKnown() is called for every client.
+  [[nodiscard]] std::uint64_t WatchExpiry(const auth::Subject& subject);
   // Switches the gate to the newest run-time users, roles and bans, which may stop bridges.
   void RefreshAccounts();
   // Applies the newest run-time users, roles and bans to all clients, incrementally, and then calls
@@ -266,6 +269,9 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] bool disk_full() const noexcept {
     return environment_.disk != nullptr && environment_.disk->full();
   }
+  [[nodiscard]] bool LacksDiskSpace(std::size_t payload_bytes, bool retain) const noexcept {
+    return environment_.disk != nullptr && environment_.disk->Rejects(payload_bytes, retain);
+  }
   // Whether the topic's tenant has reached max_stored_bytes.
   [[nodiscard]] bool IsTenantFull(std::string_view topic) {
     if (!topic.starts_with('$') || ledger_ == nullptr) return false;
@@ -306,6 +312,7 @@ class Sessions final : public net::HandlerFactory,
   void BeforeSleep() override;
   void AfterSleep() override;
   void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;
+  void CheckWallClock();
   void FeelPressure();
   [[nodiscard]] bool IsStoreBacklogged() const noexcept;
   void ResumeRetainedPublishers();
@@ -364,6 +371,8 @@ class Sessions final : public net::HandlerFactory,
   std::vector<net::ConnectionHandle> retained_paused_;  // until the store has caught up
   std::uint64_t retained_paused_ms_ = 0;                // since when
   net::Timer retained_timer_{*this};
+  net::Timer wall_clock_timer_{*this};
+  std::int64_t wall_offset_ms_ = INT64_MAX;  // the lowest that a client's timer may rest on
   std::uint32_t last_scan_ = 0;
 };
 

@@ -20,6 +20,7 @@ tern_library(tern_sink
     sinks.cc
     target.cc
     template.cc
+    tls_files.cc
     value.cc
     writer.cc
     writer_source.cc

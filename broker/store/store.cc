@@ -239,7 +239,7 @@ void Store::RefreshAccess() {
 }
 
 void Store::SetResourcePressure(std::uint64_t reclaim_bytes, bool is_disk_full) {
-  node_.is_disk_full = is_disk_full;
+  if (std::exchange(node_.is_disk_full, is_disk_full) != is_disk_full) RequestSweep();
   const std::uint64_t share = reclaim_bytes / node_.map.shards;
   if (std::exchange(node_.reclaim_bytes, share) != share) RequestSweep();
 }

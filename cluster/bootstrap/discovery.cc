@@ -45,10 +45,14 @@ Meeting::Place MakePlace(const std::string& address) {
 }
 
 std::optional<life::Admission> RequestAdmission(Meeting& meeting, const Meeting::Place& place,
-                                                const life::Newcomer& newcomer) {
+                                                const life::Newcomer& newcomer,
+                                                bool* handshake_failed) {
   const Meeting::Reply reply =
       meeting.Ask(place, Meeting::Subject::kJoin, life::EncodeNewcomer(newcomer), kRequestTimeout);
   if (reply.outcome == Meeting::Outcome::kAnswered) return life::DecodeAdmission(reply.answer);
+  if (reply.outcome == Meeting::Outcome::kNoHandshake && handshake_failed != nullptr) {
+    *handshake_failed = true;
+  }
   if (reply.outcome != Meeting::Outcome::kOver) return std::nullopt;
   // A member also asks nodes that are still bootstrapping, which know no such question.
   if (newcomer.cluster != directory::ClusterId()) return std::nullopt;

@@ -24,10 +24,12 @@ inline constexpr auto kLogInterval = std::chrono::seconds(5);
 // `address` is host:port, as a node advertises it.
 [[nodiscard]] peer::Meeting::Place MakePlace(const std::string& address);
 
-// Nothing if the node is unreachable or its response cannot be decoded.
+// Nothing if the node is unreachable or its response cannot be decoded. Sets `handshake_failed` if
+// the node listens but the handshake fails.
 [[nodiscard]] std::optional<life::Admission> RequestAdmission(peer::Meeting& meeting,
                                                               const peer::Meeting::Place& place,
-                                                              const life::Newcomer& newcomer);
+                                                              const life::Newcomer& newcomer,
+                                                              bool* handshake_failed = nullptr);
 
 // The same for a node that is no member yet. A cluster of an older format would admit it, although
 // it could never serve there, so that cluster is not asked and the result is a refusal.

@@ -69,7 +69,13 @@ std::vector<life::Record> MembershipWatch::Poll() {
   std::vector<life::Record> records;
   rejection_.clear();
   for (const Meeting::Place& place : places) {
-    const std::optional<life::Admission> admission = RequestAdmission(*meeting_, place, self);
+    bool handshake_failed = false;
+    const auto admission = RequestAdmission(*meeting_, place, self, &handshake_failed);
+    if (uses_tls() && handshake_failed && rejection_.empty()) {
+      rejection_ = "the TLS handshake with " + place.address +
+                   " fails; check the clocks of the nodes, the certificates' validity dates and "
+                   "names, and cluster.tls.ca";
+    }
     if (!admission) continue;
     if (admission->loss != life::Loss::kNone) {
       throw disk::DataDirError(disk::DataDirError::Kind::kOther, admission->refusal);

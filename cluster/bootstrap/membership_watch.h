@@ -35,6 +35,7 @@ class MembershipWatch {
  private:
   static constexpr auto kPause = std::chrono::seconds(2);
 
+  [[nodiscard]] bool uses_tls() const { return !options_.tls.ca_file.empty(); }
   void ExitIfRolledBack(peer::Meeting& meeting, const peer::Meeting::Place& place) const;
 
   const Options options_;

@@ -31,13 +31,17 @@ Leader::Known& Leader::Of(NodeId node, Incarnation incarnation) {
 }
 
 void Leader::OnQuestion(const LeaseQuestion& question, std::uint64_t now_ms) {
-  const LeaseRefusal refusal = grantor_.Admit(question.node, question.incarnation, question.applied,
-                                              directory_.nodes(), now_ms);
+  LeaseRefusal refusal = grantor_.Admit(question.node, question.incarnation, question.applied,
+                                        directory_.nodes(), now_ms);
   if (refusal != LeaseRefusal::kNotAlive) {
     Known& known = Of(question.node, question.incarnation);
     known.applied = std::max(known.applied, question.applied);
     links_.Report(question.node, question.unreachable, now_ms);
     CountApplied();
+    // This refusal is not final, so a link that returns before the lease ends costs nothing.
+    const bool is_up = directory_.nodes().Find(question.node)->life == Node::Life::kUp;
+    if (is_up && serving_set_ && !serving_set_->test(PlaceOf(question.node)))
+      refusal = LeaseRefusal::kNotLinked;
   }
   if (refusal != LeaseRefusal::kNone) {
     return duties_.Answer(question.node, {question.number, refusal, committed_, all_applied_});
@@ -91,7 +95,7 @@ void Leader::CountApplied() {
 
 void Leader::Tick(std::uint64_t now_ms) {
   DeclareDown(now_ms);
-  LetGo(now_ms);
+  if (!serving_set_) LetGo(now_ms);
   BringUp(now_ms);
   MoveShards();
   const bool asked = std::ranges::any_of(waiting_, [](const Waiting& w) { return w.round == 0; });
@@ -125,8 +129,10 @@ void Leader::BringUp(std::uint64_t now_ms) {
   for (auto& [id, known] : known_) {
     const bool joining = directory_.nodes().Find(id)->life == Node::Life::kJoining;
     if (!joining || (known.up_at && applied_ < *known.up_at)) continue;
-    const bool ready = known.must_apply && known.applied >= *known.must_apply &&
-                       links_.MayJoin(directory_.nodes(), id, now_ms) && AreLinksConfirmed(id);
+    const bool is_linked = serving_set_ ? serving_set_->test(PlaceOf(id))
+                                        : links_.MayJoin(directory_.nodes(), id, now_ms);
+    const bool ready = known.must_apply && known.applied >= *known.must_apply && is_linked &&
+                       AreLinksConfirmed(id);
     if (ready) known.up_at = duties_.Propose(UpEntry{id, known.incarnation});
   }
 }
@@ -138,10 +144,10 @@ bool Leader::AreLinksConfirmed(NodeId joiner) const {
     return peer.must_apply && reporter.applied >= *peer.must_apply;
   };
   const Known& joining = known_.at(joiner);
-  return std::ranges::all_of(known_, [&](const auto& entry) {
-    const auto& [id, other] = entry;
-    const bool may_serve = other.up_at || directory_.nodes().Find(id)->life == Node::Life::kUp;
-    if (id == joiner || !may_serve) return true;
+  return std::ranges::all_of(directory_.nodes().all(), [&](const auto& entry) {
+    const auto& [id, node] = entry;
+    const Known other = known_.contains(id) ? known_.at(id) : Known();
+    if (id == joiner || (!other.up_at && node.life != Node::Life::kUp)) return true;
     return has_seen(joining, other) && has_seen(other, joining) && !links_.Broken(joiner, id);
   });
 }

@@ -20,6 +20,7 @@
 #include "cluster/directory/lease.h"
 #include "cluster/directory/links.h"
 #include "cluster/directory/rebalancer.h"
+#include "cluster/directory/serving_set.h"
 
 namespace tern::directory {
 
@@ -67,6 +68,8 @@ class Leader {
   Leader(const Leader&) = delete;
   Leader& operator=(const Leader&) = delete;
 
+  // Only its nodes come up and stay up. Without one, broken links are settled pair by pair.
+  void SetServingSet(std::optional<NodeSet> nodes) { serving_set_ = nodes; }
   void OnQuestion(const LeaseQuestion& question, std::uint64_t now_ms);
   // The node goes by itself (SIGTERM): its end need not wait for its lease.
   void OnFarewell(NodeId node, Incarnation incarnation);
@@ -116,6 +119,7 @@ class Leader {
   Duties& duties_;
   LeaseGrantor grantor_;
   LinkWatch links_;
+  std::optional<NodeSet> serving_set_;
   Rebalancer rebalancer_{directory_};
   std::vector<Waiting> waiting_;  // by round; one a node
   std::uint64_t last_round_ = 0;

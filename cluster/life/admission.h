@@ -26,6 +26,8 @@ namespace tern::life {
 inline constexpr directory::FormatVersion kUnderstood(13);
 // A cluster's only shard elects its leader like any other shard.
 inline constexpr directory::FormatVersion kOnlyShardElects(13);
+// From this format on, nodes probe their links (LinkMonitor).
+inline constexpr directory::FormatVersion kProbesLinks(13);
 
 // Whether the directory's leader leads the cluster's only shard, as nodes of release 0.8 expect.
 [[nodiscard]] inline bool ShardFollowsDirectory(std::uint32_t shards,

@@ -9,6 +9,10 @@ namespace tern::life {
 namespace {
 
 constexpr std::uint64_t kRegistrationRetryMs = 200;
+// A journal write that takes this long no longer counts towards a quorum.
+constexpr std::uint64_t kHungDiskMs = 4000;
+// The states of the links reach a node one by one.
+constexpr std::uint64_t kLinkStatesSettleMs = 500;
 
 }  // namespace
 
@@ -41,12 +45,13 @@ void Controller::Turn(std::uint64_t now_ms) {
   if (is_elected_ && !leadership_) {
     leadership_.emplace(
         DirectoryLeadership::Environment{options_, directory_, *host_, placement_, store_,
-                                         std::bind_front(&Controller::Send, this)},
+                                         connectivity_, std::bind_front(&Controller::Send, this)},
         now_ms);
   }
   if (leadership_) leadership_->Turn(now_ms);
   metrics_.pending_reads.Set(leadership_ ? static_cast<std::int64_t>(leadership_->pending_reads())
                                          : 0);
+  MaybeTransferToServingSet();
   AnswerJoinRequests();
   if (!is_deregistering_ && !stalls_.is_hung()) {
     MaybeRegister();
@@ -62,14 +67,36 @@ bool Controller::IsSteady() const {
          stalls_.silent_ms() < StallDetector::kStalledMs / 2;
 }
 
+NodeCondition Controller::GetCondition() const {
+  const std::uint64_t write_ms = std::max(view_.slow_write_ms, loops_.front().last.slow_write_ms);
+  return {lease_until_ms_ != 0, write_ms >= kHungDiskMs, stalls_.is_hung()};
+}
+
+// A leader has a quorum, so it reaches a voter of the serving set. This goes by the Raft role,
+// because a leader whose quorum includes a hung disk never applies its first entry.
+void Controller::MaybeTransferToServingSet() {
+  const std::optional<directory::NodeSet>& serving = connectivity_.serving_set;
+  if (!serving || (*serving & ~connectivity_.hung_disks)[directory::PlaceOf(self_)])
+    was_fit_to_lead_ms_ = now_ms_;
+  if (status_.role != raft::Role::kLeader || now_ms_ < was_fit_to_lead_ms_ + kLinkStatesSettleMs)
+    return;
+  for (const raft::ReplicaId voter : view_.voters) {
+    if (connectivity_.successors[directory::PlaceOf(NodeId(voter.raw()))])
+      return static_cast<void>(host_->Core(directory::kGroup)->Transfer(voter));
+  }
+}
+
 void Controller::MergeReports() {
   store_ = loops_.front().last;
+  store_.slow_write_ms = 0;
   stalls_ = {};
   for (const LoopState& loop : loops_) {
     store_.applied = std::min(store_.applied, loop.last.applied);
     if (loop.last.incarnation != store_.incarnation) store_.incarnation = Incarnation(0);
     store_.is_up = store_.is_up && loop.last.is_up;
-    store_.slow_write_ms = std::max(store_.slow_write_ms, loop.last.slow_write_ms);
+    // The result goes to the first loop, which must not count its own write twice.
+    if (&loop != &loops_.front())
+      store_.slow_write_ms = std::max(store_.slow_write_ms, loop.last.slow_write_ms);
     if (loop.stalls.silent_ms() > stalls_.silent_ms()) stalls_ = loop.stalls;
   }
   if (stalls_.is_stalled()) store_.demoted.push_back(self_);
@@ -160,6 +187,8 @@ void Controller::MaybeRegister() {
 void Controller::MaybeRequestLease() {
   if (!is_registered() || store_.incarnation != incarnation_ || status_.leader == raft::kNoReplica)
     return;
+  // Peers wait for this node to apply what they have, and it cannot.
+  if (GetCondition().has_hung_disk && status_.applied < status_.committed) return;
   if (const std::optional<std::uint64_t> number = lease_.Ask(now_ms_)) {
     SendToLeader(
         directory::LeaseQuestion{self_, incarnation_, *number, store_.applied, store_.unreachable});
@@ -206,6 +235,7 @@ void Controller::PublishView() {
       std::max(store_.slow_write_ms, group::GetSlowPendingMs(host_->write_timer().sample()));
   view.generation = generation_;
   view.demoted = loops_.front().last.demoted;
+  view.connectivity = connectivity_;
   if (view == view_) return;
   view_ = view;
   const std::uint64_t waiting = views_.Put(std::move(view));

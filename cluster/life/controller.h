@@ -16,6 +16,7 @@
 
 #include "cluster/life/directory_leadership.h"
 #include "cluster/life/directory_machine.h"
+#include "cluster/life/link_probe.h"
 #include "cluster/life/mailbox.h"
 #include "cluster/life/stall_detector.h"
 #include "storage/base/counter.h"
@@ -46,6 +47,10 @@ class Controller final : private DirectoryMachine::Owner {
   // After the host has received: twenty times a second, or with the host's ticks while IsSteady().
   void Turn(std::uint64_t now_ms);
   [[nodiscard]] bool IsSteady() const;
+  // For and from the LinkMonitor.
+  [[nodiscard]] const DirectoryView& view() const { return view_; }
+  [[nodiscard]] NodeCondition GetCondition() const;
+  void SetConnectivity(const Connectivity& connectivity) { connectivity_ = connectivity; }
   void Receive(const std::string& node, const SharedBytes& bytes, std::uint64_t now_ms);
 
   // May be lost.
@@ -80,6 +85,7 @@ class Controller final : private DirectoryMachine::Owner {
   void MergeReports();
   void AnnounceDemotion() const;
   void UpdateIncarnation();
+  void MaybeTransferToServingSet();
   void AnswerJoinRequests();
   void MaybeRegister();
   void MaybeRequestLease();
@@ -106,6 +112,8 @@ class Controller final : private DirectoryMachine::Owner {
   DirectoryView view_;
   StoreReport store_;     // what holds for all loops
   StallDetector stalls_;  // of the loop that has been silent longest
+  Connectivity connectivity_;
+  std::uint64_t was_fit_to_lead_ms_ = 0;
 
   Incarnation incarnation_;
   std::uint64_t generation_ = 0;

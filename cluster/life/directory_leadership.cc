@@ -30,6 +30,7 @@ void DirectoryLeadership::Turn(std::uint64_t now_ms) {
     return;
   }
   if (!Upgrade(status)) return;
+  leader_.SetServingSet(environment_.connectivity.serving_set);
   leader_.OnApplied(status.applied, status.committed, now_ms);
   for (; !reads_.empty(); reads_.pop_front()) {
     const Read& read = reads_.front();
@@ -171,6 +172,8 @@ std::optional<NodeId> DirectoryLeadership::FindSuccessor(bool is_demoted) const 
   for (const NodeId id : directory_.nodes().Up()) {
     if (id == self_ || !core().LatestMembership().IsVoter(raft::ReplicaId(id.raw()))) continue;
     if (!MayLead(id) || IsDemoted(id) != is_demoted) continue;
+    const Connectivity& links = environment_.connectivity;
+    if (links.serving_set && !links.successors[directory::PlaceOf(id)]) continue;
     // A transfer to a node that has just crashed would block the entry that declares it down.
     if (std::ranges::count(environment_.store.unreachable, id) == 0) return id;
   }

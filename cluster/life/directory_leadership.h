@@ -26,7 +26,8 @@ class DirectoryLeadership final : private directory::Leader::Duties {
     const directory::Directory& directory;
     group::Host& host;
     const PlacementMonitor& placement;
-    const StoreReport& store;  // always the latest
+    const StoreReport& store;          // always the latest
+    const Connectivity& connectivity;  // likewise
     // To any node, this one included.
     std::function<void(const std::string& node, const Word& message)> send;
   };

@@ -53,9 +53,11 @@ bool LeaderBalancer::RankNodes() {
 
 LeaderBalancer::Rank LeaderBalancer::RankNode(const directory::Node& node) const {
   if (node.life != directory::Node::Life::kUp) return Rank::kIneligible;
+  // This node's directory may list its previous process as up, or lack the end of this one.
+  const bool is_alive = member_.incarnation() != Incarnation(0) && !member_.is_reported_down();
   // A node that has deregistered has no links, and still transfers what it leads.
   const bool is_usable = node.id == member_.self()
-                             ? !environment_.is_resyncing()
+                             ? is_alive && !environment_.is_resyncing()
                              : member_.over() || environment_.is_linked(node.id);
   if (!is_usable) return Rank::kIneligible;
   if (node.duty != directory::Node::Duty::kFull) return Rank::kDraining;
@@ -150,11 +152,29 @@ void LeaderBalancer::BalanceShard(std::uint32_t shard, std::uint64_t now_ms) {
       may_campaign) {
     core.Campaign();
     host_->Touch(group);
-  } else if (status.role == raft::Role::kLeader && preferred.raw() != 0 && !is_preferred &&
-             !status.transfer_to && !AwaitsCatchUp(shard, preferred)) {
-    static_cast<void>(core.Transfer(FindReplica(preferred, group)));
+  } else if (status.role == raft::Role::kLeader && !status.transfer_to) {
+    const NodeId successor = ChooseSuccessor(group, preferred);
+    if (successor.raw() == 0 || successor == member_.self() || AwaitsCatchUp(shard, successor))
+      return;
+    static_cast<void>(core.Transfer(FindReplica(successor, group)));
     host_->Touch(group);
   }
+}
+
+// The directory of a node that does not serve may be old, so it goes by what its peers say of
+// themselves. It has a quorum of the group, and therefore reaches a voter of the serving set.
+NodeId LeaderBalancer::ChooseSuccessor(raft::GroupId group, NodeId preferred) const {
+  const Connectivity& links = member_.view().connectivity;
+  if (ranks_.at(directory::PlaceOf(member_.self())) != Rank::kIneligible) return preferred;
+  const auto can_lead = [&](NodeId node) {
+    return (links.successors & links.leased)[directory::PlaceOf(node)] &&
+           host_->Find(group)->core().LatestMembership().IsVoter(FindReplica(node, group));
+  };
+  if (can_lead(preferred)) return preferred;
+  for (const auto& [id, node] : member_.directory().nodes().all()) {
+    if (!node.Gone() && can_lead(id)) return id;
+  }
+  return preferred;
 }
 
 void LeaderBalancer::OnDirectoryLeader(NodeId leader) {

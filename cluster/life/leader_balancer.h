@@ -70,6 +70,7 @@ class LeaderBalancer {
   [[nodiscard]] NodeId ChooseByRank(std::uint32_t shard) const;
   // This node leads the shard, and `preferred` lacks too much of its log to take over at once.
   [[nodiscard]] bool AwaitsCatchUp(std::uint32_t shard, NodeId preferred) const;
+  [[nodiscard]] NodeId ChooseSuccessor(raft::GroupId group, NodeId preferred) const;
   void BalanceShard(std::uint32_t shard, std::uint64_t now_ms);
   void WatchQuietGroup(raft::GroupId group, bool allows_quiet);
   void RecheckLinks(std::uint64_t now_ms);

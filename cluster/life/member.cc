@@ -77,9 +77,11 @@ bool Member::over() const {
 
 void Member::Turn(std::uint64_t now_ms) {
   missed_step_down_ = false;
+  const bool was_reported_down = is_reported_down();
   const bool has_taken_view = TakeView();
   const bool has_changed = std::exchange(has_changed_, false);
   if (has_changed) NotifyListener();
+  if (is_reported_down() && !was_reported_down && !is_deregistering_) listener_.OnReportedDown();
   if (range_.is_first()) disks_.Turn(host_->write_timer(), view_.slow_write_ms, now_ms);
   if (now_ms >= next_reconcile_ms_) {
     next_reconcile_ms_ = now_ms + kReconcileMs;
@@ -154,6 +156,8 @@ void Member::ReconcileReplicas() {
 }
 
 bool Member::IsDemoted(NodeId node) const {
+  const Connectivity& links = view_.connectivity;
+  if (links.serving_set && links.hung_disks[directory::PlaceOf(node)]) return true;
   return range_.is_first() ? disks_.IsDemoted(node) : std::ranges::count(view_.demoted, node) != 0;
 }
 
@@ -164,11 +168,8 @@ void Member::SendReport() {
   report.is_up = known_.contains(self_) && known_.at(self_).is_up;
   report.checkpoints = host_->checkpoint_counters().rounds.Value();
   report.wants_checkpoint = own_seats_.wants_checkpoint();
-  if (range_.is_first()) {
-    AddNodesTo(report);
-  } else {
-    report.slow_write_ms = group::GetSlowPendingMs(host_->write_timer().sample());
-  }
+  report.slow_write_ms = group::GetSlowPendingMs(host_->write_timer().sample());
+  if (range_.is_first()) AddNodesTo(report);
   controller_.reports(range_.loop).Put(std::move(report));
 }
 

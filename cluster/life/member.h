@@ -36,6 +36,8 @@ class Member {
     // See DirectoryView::generation. Follows OnEnded(), unless this thread never saw that
     // incarnation.
     virtual void OnGeneration(std::uint64_t generation) = 0;
+    // A peer reports that this node was declared down, which its own directory does not show yet.
+    virtual void OnReportedDown() = 0;
     // Members, their addresses or their replicas may have changed.
     virtual void OnNodes() = 0;
     // Whether this node reaches one that is up, and both have each other's routes.
@@ -78,6 +80,9 @@ class Member {
   }
   // 0: not registered.
   [[nodiscard]] Incarnation incarnation() const { return incarnation_; }
+  [[nodiscard]] bool is_reported_down() const {
+    return incarnation_ != Incarnation(0) && incarnation_ <= view_.connectivity.ended;
+  }
   [[nodiscard]] const directory::Directory& directory() const { return directory_; }
   [[nodiscard]] const DirectoryView& view() const { return view_; }
   // The node votes in its shards, and in the directory if it should, so another one may be lost.

@@ -85,7 +85,7 @@ class GrpcMeeting : public Meeting, private grpc::CallbackGenericService {
   explicit GrpcMeeting(Answer answer) : answer_(std::move(answer)) { SetUpGrpc(); }
   ~GrpcMeeting() override {
     listener_.Close();
-    if (server_) server_->Shutdown(std::chrono::system_clock::now() + std::chrono::seconds(1));
+    if (server_) server_->Shutdown(GetDeadline(std::chrono::seconds(1)));
   }
 
   Status Load(const TlsFiles& tls) { return Credentials::Load(tls, credentials_); }
@@ -107,7 +107,7 @@ class GrpcMeeting : public Meeting, private grpc::CallbackGenericService {
     Connection connection = TakeConnection(place);
     grpc::GenericStub stub(connection.channel);
     grpc::ClientContext context;
-    context.set_deadline(std::chrono::system_clock::now() + patience);
+    context.set_deadline(GetDeadline(patience));
     grpc::CompletionQueue queue;
     const auto call =
         stub.PrepareUnaryCall(&context, MethodOf(subject), ToBuffer(question), &queue);

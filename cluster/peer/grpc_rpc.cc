@@ -37,11 +37,6 @@ int Milliseconds(std::chrono::milliseconds value) {
   return static_cast<int>(value.count());
 }
 
-gpr_timespec GetDeadline(std::chrono::milliseconds delay) {
-  return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                      gpr_time_from_millis(delay.count(), GPR_TIMESPAN));
-}
-
 SharedBytes ToBytes(const grpc::ByteBuffer& buffer) {
   std::vector<grpc::Slice> slices;
   if (!buffer.Valid() || !buffer.Dump(&slices).ok()) return {};

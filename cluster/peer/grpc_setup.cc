@@ -2,6 +2,7 @@
 
 #include <absl/synchronization/mutex.h>
 #include <grpc/support/log.h>
+#include <grpc/support/time.h>
 
 #include "storage/base/log.h"
 
@@ -19,6 +20,11 @@ void SetUpGrpc() {
   gpr_set_log_function(LogLine);
   // Debian's build of it looks for deadlocks at each lock that gRPC takes.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+}
+
+gpr_timespec GetDeadline(std::chrono::milliseconds delay) {
+  return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                      gpr_time_from_millis(delay.count(), GPR_TIMESPAN));
 }
 
 }  // namespace tern::peer

@@ -128,7 +128,7 @@ admin:
 #   queues: [{name: jobs, filter: "jobs/#"}]
 # Overrides what the chart generates. cluster.listen, advertise, seeds, expect and tls cannot be set here, nor can
 # node.role. node.data_dir must be on a volume.
-# A stream, queue or sink takes effect when all running pods have it. Together they may take 70 % of the data volume.
+# A stream, queue or sink takes effect when all running pods have it. Together they may take about half of the data volume.
 config: {}
 
 # Names of Secrets that hold the passwords, certificates and keys of the bridges in config.bridges. Each is mounted at

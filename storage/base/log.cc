@@ -72,7 +72,8 @@ class Writer {
   }
 
   // How many lines went since this was last reported; 0 most of the time without looking.
-  std::uint64_t DroppedSinceLastReport(std::chrono::system_clock::time_point now) {
+  std::uint64_t DroppedSinceLastReport() {
+    const auto now = std::chrono::steady_clock::now();
     const auto ticks = now.time_since_epoch().count();
     auto next = next_report_.load(std::memory_order_relaxed);
     const auto then = (now + kDropReportInterval).time_since_epoch().count();
@@ -86,7 +87,7 @@ class Writer {
   std::shared_ptr<spdlog::details::thread_pool> pool_;
   std::shared_ptr<spdlog::async_logger> logger_;
   std::uint64_t dropped_at_stop_ = 0;
-  std::atomic<std::chrono::system_clock::rep> next_report_{0};
+  std::atomic<std::chrono::steady_clock::rep> next_report_{0};
   std::atomic<std::uint64_t> reported_{0};
 };
 
@@ -123,7 +124,7 @@ bool Enabled(Level level) {
 void Write(Level level, std::string_view sentence, Fields fields) {
   const auto now = std::chrono::system_clock::now();
   WriteAt(now, level, sentence, fields);
-  if (const std::uint64_t dropped = TheWriter().DroppedSinceLastReport(now)) {
+  if (const std::uint64_t dropped = TheWriter().DroppedSinceLastReport()) {
     WriteAt(now, Level::kWarn, "stderr is too slow, log lines were dropped", {{"lines", dropped}});
   }
 }

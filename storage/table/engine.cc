@@ -108,6 +108,7 @@ rocksdb::Options MakeOptions(const Options& options, std::shared_ptr<rocksdb::Ca
   // Small write buffers fill level 0 sooner, and writes stop if a compaction takes too long. So
   // level 1 and its files shrink with them, from RocksDB's defaults at buffers of 16 MiB.
   rocks.target_file_size_base = std::min<std::uint64_t>(4 * rocks.write_buffer_size, 64ULL << 20U);
+  FitFilesToDisk(options, rocks);
   rocks.max_bytes_for_level_base = 4 * rocks.target_file_size_base;
   rocks.write_buffer_manager =
       std::make_shared<rocksdb::WriteBufferManager>(options.memory_bytes / 2, cache);
@@ -228,7 +229,7 @@ Status Engine::Parts::Translate(const rocksdb::Status& status, const char* what)
   return {Status::Kind::kIo, sentence};
 }
 
-Status Engine::Parts::HasRoom() const {
+Status Engine::Parts::HasRoom(std::uint64_t bytes) const {
   if (options.free_bytes_min == 0) return {};
   std::uint64_t available = 0;
   if (options.free_bytes) {
@@ -239,15 +240,19 @@ Status Engine::Parts::HasRoom() const {
     if (error) return {Status::Kind::kIo, Where() + ": cannot query free disk space"};
     available = space.available;
   }
-  if (available >= options.free_bytes_min) return {};
+  const std::uint64_t required = options.free_bytes_min + bytes;
+  if (available >= required) return {};
   return {Status::Kind::kFull, Where() + ": the disk has " + std::to_string(available) +
-                                   " bytes free, but " + std::to_string(options.free_bytes_min) +
+                                   " bytes free, but " + std::to_string(required) +
                                    " are required; free disk space"};
 }
 
 // A device that was full stops RocksDB until it is told to go on.
 Status Engine::Parts::Write(rocksdb::WriteBatch& batch) {
-  if (Status status = HasRoom(); !status.ok()) return status;
+  // Rows that cannot be flushed would block the deletions behind them.
+  std::uint64_t unflushed = 0;
+  db->GetIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &unflushed);
+  if (Status status = HasRoom(unflushed + batch.GetDataSize()); !status.ok()) return status;
   rocksdb::WriteOptions write;
   write.disableWAL = true;
   const std::scoped_lock lock(write_mutex);
@@ -257,7 +262,7 @@ Status Engine::Parts::Write(rocksdb::WriteBatch& batch) {
 }
 
 Status Engine::Parts::FlushNow() {
-  if (Status status = HasRoom(); !status.ok()) return status;
+  if (Status status = HasRoom(0); !status.ok()) return status;
   rocksdb::Status flushed = db->Flush(rocksdb::FlushOptions());
   if (flushed.IsNoSpace() && db->Resume().ok()) flushed = db->Flush(rocksdb::FlushOptions());
   return Translate(flushed, "cannot be flushed");
@@ -337,6 +342,8 @@ Status Engine::Open(const Options& options, std::unique_ptr<Engine>& engine) {
     return status;
   }
   parts->db.reset(db);
+  parts->compaction_bytes_max = rocks.max_compaction_bytes;
+  parts->EstimateCompactionBytes();
   auto whole = std::unique_ptr<Engine>(new Engine(std::move(parts)));
   if (Status status = whole->parts_->CheckFormat(fresh); !status.ok()) return status;
   if (Status status = whole->parts_->LoadShards(); !status.ok()) return status;
@@ -380,6 +387,7 @@ Status Engine::Commit(Batch batch) {
 Status Engine::Flush() {
   Status status = parts_->FlushNow();
   if (status.ok()) parts_->ReclaimBlocks();
+  parts_->EstimateCompactionBytes();
   return status;
 }
 

@@ -44,8 +44,8 @@ struct Options {
   std::filesystem::path folder;               // made where missing; its parent exists
   Identity identity{};                        // of the data directory
   std::uint64_t memory_bytes = 64ULL << 20U;  // at least 8 MiB
-  // Committing stops (kFull) when the device has less room than this, because RocksDB bears a full
-  // one badly. 0: no such limit.
+  // Committing stops (kFull) if the flush would leave less room than this, because RocksDB bears a
+  // full one badly. 0: no such limit.
   std::uint64_t free_bytes_min = 64ULL << 20U;
   // How much there is; empty: the file system is asked. For tests.
   std::function<std::uint64_t()> free_bytes;
@@ -129,6 +129,15 @@ class Engine {
   Status Commit(Batch batch);
   // Everything committed before is durable. Also frees the disk space of deleted stream blocks.
   Status Flush();
+  // Starts compactions that move flushed deletions down one level. Repeated calls free the disk
+  // space of all deleted rows, which otherwise takes further writes. A failure is only logged.
+  void CompactDeletions();
+  // The free disk space that a compaction may need. Does not wait.
+  struct CompactionSpace {
+    std::uint64_t bytes;      // as of the last Flush() or CompactDeletions()
+    std::uint64_t bytes_max;  // however large the tables grow, if compaction keeps up
+  };
+  [[nodiscard]] CompactionSpace GetCompactionSpace() const;
 
   // kNotFound if there is no such row.
   Status Get(ShardId shard, Table table, std::string_view key, std::string& value) const;

@@ -2,6 +2,7 @@
 // are slow and stay in them, so its classes are only named here.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -48,6 +49,8 @@ inline constexpr std::size_t kRowPrefixBytes = 10;
 // From the first key of each range to the key after it.
 using KeyRanges = std::map<std::string, std::string>;
 
+// Limits the files, so that a compaction needs at most about a tenth of the disk.
+void FitFilesToDisk(const Options& options, rocksdb::Options& rocks);
 // Gives stream blocks files of their own, which ReclaimBlocks() can delete whole.
 void SeparateBlockFiles(const Options& options, rocksdb::Options& rocks);
 
@@ -59,7 +62,7 @@ struct Engine::Parts {
 
   [[nodiscard]] std::string Where() const { return options.folder.string(); }
   [[nodiscard]] Status Translate(const rocksdb::Status& status, const char* what) const;
-  [[nodiscard]] Status HasRoom() const;
+  [[nodiscard]] Status HasRoom(std::uint64_t bytes) const;
   Status Write(rocksdb::WriteBatch& batch);
   Status FlushNow();
   Status CheckFormat(bool fresh);
@@ -73,6 +76,7 @@ struct Engine::Parts {
   [[nodiscard]] bool HasGarbage(std::uint64_t percent);
   Status DeleteBlockFiles();
   Status CompactDeletedBlocks();
+  void EstimateCompactionBytes();
 
   Options options;
   std::shared_ptr<rocksdb::Cache> cache;
@@ -81,6 +85,9 @@ struct Engine::Parts {
   std::map<ShardId, KnownShard> shards;  // under mutex; as committed last
   std::mutex write_mutex;                // No row changes while it is held.
   KeyRanges deleted_blocks;              // under write_mutex; those that may still take space
+  std::mutex compaction_mutex;           // held by CompactDeletions()
+  std::atomic<std::uint64_t> compaction_bytes = 0;
+  std::uint64_t compaction_bytes_max = 0;
 };
 
 struct Batch::Parts {

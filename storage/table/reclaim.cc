@@ -163,7 +163,8 @@ rocksdb::Status DeleteDeadFiles(rocksdb::DB& db) {
 }  // namespace
 
 void SeparateBlockFiles(const Options& options, rocksdb::Options& rocks) {
-  const std::uint64_t bytes_min = GetBlockFileBytesMin(options);
+  const std::uint64_t bytes_min =
+      std::min(GetBlockFileBytesMin(options), rocks.target_file_size_base / 2);
   rocks.sst_partitioner_factory = std::make_shared<BlockFileCutter>(4 * bytes_min);
   rocks.table_properties_collector_factories.push_back(
       std::make_shared<BlockFileMarker>(bytes_min));

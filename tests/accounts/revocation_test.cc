@@ -17,6 +17,7 @@
 #include <openssl/hmac.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <ctime>
 #include <filesystem>
 #include <fstream>
@@ -30,6 +31,7 @@
 #include "tests/accounts/random_policy.h"
 #include "tests/accounts/test_accounts.h"
 #include "tests/session/hook_rig.h"
+#include "tests/support/interpose.h"
 #include "tests/support/seed.h"
 
 namespace tern::accounts {
@@ -57,8 +59,12 @@ std::string EncodeUrl(std::span<const std::uint8_t> bytes) {
   return text;
 }
 
-std::string MakeToken(const Actor& actor, int seconds_left) {
-  const std::time_t expiry = std::time(nullptr) + (seconds_left > 0 ? seconds_left : -3600);
+// The virtual time that has passed. Connections see it added to the wall clock; logins do not.
+std::atomic<int> elapsed_virtual_s = 0;
+
+std::string MakeToken(const Actor& actor) {
+  const bool is_valid = actor.token_lifetime_s > elapsed_virtual_s;
+  const std::time_t expiry = std::time(nullptr) + (is_valid ? actor.token_lifetime_s : -3600);
   std::string claims = R"({"sub":")" + actor.user + R"(","exp":)" + std::to_string(expiry);
   if (actor.rules) {
     std::string list;
@@ -98,7 +104,10 @@ class RandomBroker {
     rig_.emplace(options);
     ConnectClients();
   }
-  ~RandomBroker() { std::filesystem::remove_all(folder_); }
+  ~RandomBroker() {
+    elapsed_virtual_s = 0;
+    std::filesystem::remove_all(folder_);
+  }
   RandomBroker(const RandomBroker&) = delete;
   RandomBroker& operator=(const RandomBroker&) = delete;
 
@@ -137,8 +146,8 @@ class RandomBroker {
 
   std::set<Success> Observe() {
     successes_.clear();
+    elapsed_virtual_s += kStepSeconds;
     rig_->Pass(std::chrono::seconds(kStepSeconds));
-    elapsed_s_ += kStepSeconds;
     RecordObserved("will");
     std::vector<Peer*> fresh;
     for (std::size_t actor = 0; actor < policy_.actors.size(); ++actor) {
@@ -204,8 +213,7 @@ class RandomBroker {
     return Connect(policy_.actors[actor], id, will);
   }
   Peer& Connect(const Actor& actor, const std::string& client_id, const mqtt::Will* will) {
-    const std::string password = actor.login == Actor::Login::kToken
-                                     ? MakeToken(actor, actor.token_lifetime_s - elapsed_s_)
+    const std::string password = actor.login == Actor::Login::kToken  ? MakeToken(actor)
                                  : actor.login == Actor::Login::kHook ? "hook"
                                                                       : "password";
     mqtt::Connect connect;
@@ -416,7 +424,6 @@ class RandomBroker {
   std::vector<Peer*> connected_;  // by actor
   std::set<Success> successes_;
   int connections_ = 0;
-  int elapsed_s_ = 0;
   bool enforcement_pending_ = false;
 };
 
@@ -459,3 +466,9 @@ TEST(Revocation, TakingSomethingAwayGrantsNothingAndEveryDenyWins) {
 
 }  // namespace
 }  // namespace tern::accounts
+
+extern "C" int clock_gettime(clockid_t clock, timespec* now) noexcept {
+  const int result = tern::Next<clock_gettime>("clock_gettime")(clock, now);
+  if (clock == CLOCK_REALTIME) now->tv_sec += tern::accounts::elapsed_virtual_s;
+  return result;
+}

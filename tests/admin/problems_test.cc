@@ -9,6 +9,7 @@
 #include "broker/admin/overview/problem_detector.h"
 #include "broker/admin/overview/problem_kinds.h"
 #include "broker/admin/overview/problem_log.h"
+#include "broker/admin/overview/request_age.h"
 #include "broker/session/full_queues.h"
 
 namespace tern::admin {
@@ -93,16 +94,34 @@ TEST_F(NodeProblems, AnOpenBreakerAndADifferingBridge) {
                                   "warning bridge_definitions_differ standby"));
 }
 
-TEST_F(NodeProblems, Certificates) {
-  constexpr std::int64_t kDay = 86'400;
-  facts_.certificates = {{"psk", 0},
-                         {"fresh", kProblemEpoch + 14 * kDay},
-                         {"soon", kProblemEpoch + 2 * kDay},
-                         {"past", kProblemEpoch - 1, true}};
-  EXPECT_THAT(Find(),
-              ElementsAre("warning certificate_expiring soon", "warning tls_files_invalid past",
-                          "critical certificate_expiring past"));
-  EXPECT_THAT(FindNodeProblems(facts_).items(2).message(), HasSubstr("expired at 2027-01-15T"));
+TEST_F(NodeProblems, TheExpiringFilesOfASubjectAreOneProblem) {
+  facts_.invalid_tls_listeners = {"l"};
+  facts_.expiring = {{"listener", "l", "one", true},
+                     {"listener", "l", "two", false},
+                     {"bridge", "up", "three", false}};
+  EXPECT_THAT(Find(), ElementsAre("warning tls_files_invalid l", "warning certificate_expiring up",
+                                  "critical certificate_expiring l"));
+  EXPECT_THAT(FindNodeProblems(facts_).items(2).message(), HasSubstr("node a, one; two"));
+}
+
+TEST_F(NodeProblems, StuckRequestsAreListedByTheNodeThatOwesTheResponse) {
+  facts_.waits = {
+      {30, "b", "shard 1"}, {20, "", "shard 2"}, {11, "b", "shard 3"}, {10, "c", "shard 4"}};
+  EXPECT_THAT(Find(), ElementsAre("critical store_stuck a", "critical store_stuck b"));
+  EXPECT_EQ(FindNodeProblems(facts_).items(1).message(),
+            "node a has waited 30 s for shard 1; 11 s for shard 3");
+}
+
+TEST(OldestRequestAge, FollowsAQueueThatMovesLagsAndStalls) {
+  RequestAge age;
+  std::uint64_t now = 1;  // One request is made each second.
+  const auto sample = [&](std::uint64_t oldest) {
+    return age.Update(oldest, now + 1, static_cast<double>(now));
+  };
+  for (; now <= 100; ++now) EXPECT_EQ(sample(now), 0);
+  for (; now < 300; ++now) EXPECT_EQ(sample(100), static_cast<double>(now - 100));
+  for (; now < 1000; ++now) EXPECT_NEAR(sample(now - 200), 193, 7);
+  EXPECT_EQ(sample(now + 1), 0);
 }
 
 TEST_F(NodeProblems, ABridgeThatIsLeftToOtherNodesIsNoProblem) {
@@ -169,7 +188,7 @@ class ClusterProblems : public ::testing::Test {
         MakeProblem(kind, subject, "text", Row(node).node());
   }
   std::vector<std::string> CheckAfter(std::int64_t seconds) {
-    log_.Update(detector_.CheckCluster(overview_, under_replicated_), now_s_ += seconds);
+    log_.Update(detector_.CheckCluster(overview_, under_replicated_, excluded_), now_s_ += seconds);
     return NameProblems(Read().problems());
   }
   [[nodiscard]] v1::ListProblemsResponse Read() const {
@@ -188,6 +207,7 @@ class ClusterProblems : public ::testing::Test {
   v1::GetOverviewResponse overview_;
   std::uint64_t under_replicated_ = 0;
   std::int64_t now_s_ = kProblemEpoch;
+  ProblemDetector::Excluded excluded_;
   ProblemDetector detector_;
   ProblemLog log_;
 };
@@ -298,6 +318,33 @@ TEST_F(ClusterProblems, WithoutAQuorumOnlyWhatIsKnownChanges) {
   EXPECT_THAT(NameProblems(Read().problems()),
               ElementsAre("critical node_down c", "critical node_unreachable b",
                           "critical quorum_lost ", "warning hook_failing other"));
+}
+
+TEST_F(ClusterProblems, ALinkIsBrokenOnlyWhileItsFarEndRuns) {
+  CheckAfter(0);
+  SetState(2, "down");
+  Row(0).mutable_report()->mutable_findings()->add_broken_links("c");
+  CheckAfter(5);
+  EXPECT_THAT(CheckAfter(10), ElementsAre("critical node_down c"));
+  Row(1).mutable_report()->mutable_findings()->add_reachable("c");
+  EXPECT_THAT(CheckAfter(5), ElementsAre("critical node_down c"));
+  EXPECT_THAT(CheckAfter(10), ElementsAre("critical link_broken a,c", "critical node_down c"));
+  SetState(1, "up");
+  EXPECT_THAT(CheckAfter(5), ElementsAre("critical node_down c"));
+}
+
+TEST_F(ClusterProblems, WhatOnlyTheDownNodeSeesIsListedWhileItResponds) {
+  ProblemDetector::LocalView view{"c", false, "", {}, {}};
+  view.findings.add_broken_links("b");
+  *view.findings.add_items() = MakeProblem(problem::kStoreStuck, "c", "text", "c");
+  CheckAfter(0);
+  SetState(2, "down");
+  for (const auto& each : ProblemDetector().CheckLocalView(view).findings)
+    *excluded_["c"].add_problems() = each.item;
+  EXPECT_THAT(CheckAfter(5), ElementsAre("critical link_broken b,c", "critical node_down c",
+                                         "critical store_stuck c"));
+  excluded_.clear();
+  EXPECT_THAT(CheckAfter(5), ElementsAre("critical node_down c"));
 }
 
 TEST_F(ClusterProblems, FlappingIsOneEntry) {

@@ -124,7 +124,7 @@ TEST(DefinitionEditor, SizesFitTheSmallestDisk) {
   EXPECT_EQ(Put(smaller, spec, Mode::kUpdate), "");
 }
 
-TEST(DefinitionEditor, TotalsAreBounded) {
+TEST(DefinitionEditor, TotalsAreBoundedUntilOneIsDeleted) {
   const std::tuple<StreamSpec, Id, const char*> cases[] = {
       {{"last", {"a"}}, 1000, "1000 streams"},
       {{"last", {"a"}, 256}, 16, "4096 partitions"},
@@ -134,10 +134,14 @@ TEST(DefinitionEditor, TotalsAreBounded) {
     EXPECT_EQ(Put(editor, spec), "");
     spec.name = "extra";
     EXPECT_THAT(Put(editor, spec), HasSubstr(limit));
+    EXPECT_FALSE(editor.DeleteStream("last"));
+    EXPECT_EQ(Put(editor, spec), "");
   }
   Editor editor = MakeExample();
   for (int i = 1; i < 64; ++i) EXPECT_EQ(Put(editor, QueueSpec{std::to_string(i), "#", "log"}), "");
   EXPECT_THAT(Put(editor, QueueSpec{"extra", "#", "log"}), HasSubstr("64 consumers"));
+  EXPECT_FALSE(editor.DeleteQueue("1"));
+  EXPECT_EQ(Put(editor, QueueSpec{"extra", "#", "log"}), "");
 }
 
 TEST(SinkDefinition, ItsFilterMayChangeAndItStaysPaused) {

@@ -47,7 +47,11 @@ class DefinitionsCase(OwnBrokerTest):
         node.settings.update(settings)
         with open(node.config_path, "w", encoding="utf-8") as file:
             file.write(node._configuration())
-        self.call(node, "POST", "/config/reload", {})
+        return self.call(node, "POST", "/config/reload", {})
+
+    def assert_states(self, answer, states):
+        self.assertEqual({change["key"]: change["state"] for change in answer["changes"]}, states, answer)
+        self.assertEqual(bool(answer["problems"]), "refused" in states.values(), answer)
 
     def list_problems(self, node):
         return " ".join(one["message"] for one in self.show(node, "/problems")["problems"])
@@ -128,6 +132,24 @@ class OneNode(DefinitionsCase):
         wait_for(lambda: self.show(node)["definition"]["max_age"] == "never", "the change")
         self.assertEqual(int(self.show(node, "/queues/jobs")["lag_messages"]), 2)
         self.call(node, "DELETE", "/queues/jobs")
+
+    def test_a_reload_reports_what_is_in_force(self):
+        own = {**LOG, "tenant": "t", "max_bytes": "8MiB"}
+        node = self.start({**SHARDS, "tenants": [{"name": "t"}], "streams": [LOG, own], "queues": [JOBS]})
+        first = self.reload(node, tenants=[{"name": "t", "max_stored_bytes": "4MiB"}], streams=[{**LOG, "max_age": "1h"}, own],
+                            queues=[{**JOBS, "filter": "a/b"}], **{"mqtt.max_inflight": 3},
+                            sinks=[{"name": "out", "stream": "none", "http": {"url": f"http://127.0.0.1:{node.admin_port}"}}])
+        self.assert_states(first, {"tenants[0].max_stored_bytes": "refused", "streams[0].max_age": "in_force",
+                                   "queues[0].filter": "refused", "sinks": "refused", "mqtt.max_inflight": "needs_restart"})
+        self.assertIn("queue jobs is refused: filter: is fixed", first["problems"][1])
+        self.assertEqual(self.reload(node)["problems"], first["problems"])
+        node.await_lines("configured entry is refused", 6)
+        self.assertNotIn("key=queues", node.log())
+        self.assertIn("not in force", self.show(node, "/config?prefix=queues")["settings"][0]["origin"])
+
+        # The tenant's quota fits only after its stream has shrunk.
+        fixed = self.reload(node, streams=[LOG, {**own, "max_bytes": "1MiB"}], queues=[JOBS], sinks=[])
+        self.assertEqual((fixed["problems"], fixed["waiting"]), ([], []))
 
 
 class Sinks(DefinitionsCase):
@@ -218,8 +240,16 @@ class SeveralNodes(DefinitionsCase):
             for node in nodes:
                 self.publish(node)
             self.assertEqual(int(self.show(nodes[0], "/queues/jobs")["lag_messages"]), 3)
+            # The first node already refuses what can never take effect, but not what depends on a waiting entry.
+            answer = self.reload(nodes[0], tenants=[{"name": "t"}], streams=[LOG, {**LOG, "tenant": "t"}, {**LOG, "name": "new"}],
+                                 queues=[{**JOBS, "filter": "a/b"}, {**JOBS, "tenant": "t"},
+                                         {**JOBS, "name": "q", "stream": "new"}])
+            self.assert_states(answer, {"tenants": "waiting", "streams": "waiting", "queues": "waiting",
+                                        "queues[0].filter": "refused"})
             for node in nodes[:2]:
-                self.reload(node, streams=[{**LOG, "max_age": "1h"}], queues=[])
+                answer = self.reload(node, tenants=[], streams=[{**LOG, "max_age": "1h"}], queues=[])
+            self.assert_states(answer, {"streams[0].max_age": "waiting", "queues": "waiting"})
+            self.assertRegex(self.reload(nodes[1])["waiting"][0], "stream log is waiting: .*tern-2")
             nodes[1].await_lines("differs or is missing in the configuration of tern-2")
             wait_for(lambda: "configuration of tern-2" in self.list_problems(nodes[1]), "the problem", 30, 0.1)
             self.assertEqual(self.show(nodes[1])["definition"]["max_age"], "7d")

@@ -20,6 +20,7 @@ CASES = {
     "TernmqNodeDown": ([("up", 'job="ternmq"', "1x3 0x5 1x14", "1x23"),
                         ("ternmq_starting", 'job="ternmq"', "0x3 stale _x5 1x13", "1 0x22")], 10, {"job": "ternmq"}),
     "TernmqQuorumLost": ([("ternmq_quorum_lost", "", "0 1x20", "0 1 0x19")], 5, {}),
+    "TernmqStoreStuck": ([("ternmq_store_oldest_request_seconds", "", "0+60x9", "9x4 15 0x4")], 5, {}),
     "TernmqShardsUnderReplicated": ([("ternmq_under_replicated_shards", "", "16x30", "16x12 0x18")], 25, {}),
     "TernmqNodeCutOff": ([("ternmq_lease_remaining_seconds", "", "1.5 0x20", "1.5 0 1.5x19")], 5, {}),
     "TernmqRestarts": ([("process_start_time_seconds", 'job="ternmq"', "1 2 3 4x10", "1 2 3x11")], 8, {"job": "ternmq"}),
@@ -133,7 +134,21 @@ def make_counter_cases(metric):
             (move("7x4 stale", "_x5 7x7"), None), (move("7x4 stale", "_x5 0x7"), None)]
 
 
+def make_expiry_cases(notice_s, fraction):
+    """A long life, a life of one day, and a listener without a certificate."""
+    def expire(left_s, lifetime_s):
+        return [("a", "ternmq_tls_expiry_timestamp_seconds", 'name="*:8883"', f"{left_s}+60x12"),
+                ("a", "ternmq_tls_lifetime_seconds", 'name="*:8883"', f"{lifetime_s}x12"),
+                ("a", "ternmq_tls_certificate_not_after_seconds", 'listener="*:8883"', f"{left_s}+60x12")]
+    labels, day = 'instance="a",name="*:8883",listener="*:8883"', 86400
+    return [(expire(notice_s - 1, 365 * day), labels), (expire(notice_s + 1, 365 * day), None),
+            (expire(day // fraction - 1, day), labels), (expire(day // fraction + 1, day), None),
+            ([("a", "ternmq_tls_certificate_not_after_seconds", 'listener="psk"', "0x12")], None)]
+
+
 VANISHED_CASES |= {
+    "TernmqCertificateExpires": make_expiry_cases(14 * 86400, 4),
+    "TernmqCertificateExpiresNow": make_expiry_cases(2 * 86400, 28),
     "TernmqStreamFull": make_gauge_cases("ternmq_stream_full", 'stream="s"', 1, 0),
     "TernmqConsumerLagging": make_gauge_cases("ternmq_consumer_lag_seconds", 'consumer="q"', 901, 899),
     "TernmqConsumerBlocked": make_gauge_cases("ternmq_consumer_blocked", 'consumer="q"', 1, 0),

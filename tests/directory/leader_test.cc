@@ -263,6 +263,19 @@ TEST_F(DirectoryLeader, OfAPairThatStaysApartOneGoesAndComesBackWhenLinked) {
   EXPECT_EQ(LifeOf(3), Life::kUp);
 }
 
+TEST_F(DirectoryLeader, ANodeOutsideTheServingSetGoesUnlessItReturnsWithinItsLease) {
+  leader->SetServingSet(NodeSet(0b101));
+  Run(1500, all);
+  leader->SetServingSet(NodeSet(0b111));
+  Run(3000, all);
+  EXPECT_EQ(LifeOf(2), Life::kUp);
+  unreachable[NodeId(2)] = {NodeId(3)};
+  leader->SetServingSet(NodeSet(0b101));
+  Run(5000, all);
+  EXPECT_EQ(LifeOf(2), Life::kDown);
+  EXPECT_EQ(LifeOf(3), Life::kUp);
+}
+
 // Rule 5: what every up node has applied, and no less because somebody is new.
 TEST_F(DirectoryLeader, AllAppliedIsTheLowestOfThoseThatAreUp) {
   Run(500, all);

@@ -17,6 +17,7 @@
 #include "broker/tenancy/usage/ledger.h"
 #include "cluster/directory/directory.h"
 #include "cluster/life/admission.h"
+#include "cluster/life/link_probe.h"
 #include "cluster/life/record.h"
 #include "cluster/life/words.h"
 #include "tests/fuzz/expect.h"
@@ -32,6 +33,12 @@ void Words(std::span<const std::uint8_t> bytes) {
   if (const auto word = life::DecodeWord(shared)) {
     const SharedBytes again = life::EncodeWord(*word);
     Expect(std::ranges::equal(again.bytes(), bytes), "a word comes back");
+  }
+  if (auto probe = life::DecodeLinkProbe(bytes)) {
+    const auto unpadded = bytes.first(bytes.size() - probe->padding_bytes);
+    probe->padding_bytes = 0;
+    Expect(std::ranges::equal(life::EncodeLinkProbe(*probe).bytes(), unpadded),
+           "a probe comes back");
   }
   if (const auto card = life::DecodeCard(bytes)) {
     Expect(life::DecodeCard(life::EncodeCard(*card)) == card, "a card comes back");

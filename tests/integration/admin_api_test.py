@@ -365,7 +365,8 @@ class Configuration(OwnBrokerTest):
 
         key = "bridges[0].topics[0].filter"
         answer = reload_with("new/#")
-        self.assertEqual(answer["changes"], [{"key": key, "before": "old/#", "after": "new/#", "needs_restart": False}])
+        self.assertEqual(answer["changes"], [{"key": key, "before": "old/#", "after": "new/#", "needs_restart": False,
+                                              "state": "in_force"}])
         self.assertIn(f"{key}: is not a valid topic filter", reload_with("#/new")["problems"][0])
         settings = {row["key"]: row["value"] for row in ask(broker, "GET", "/config")[1]["settings"]}
         self.assertEqual(settings[key], "new/#")

@@ -8,7 +8,8 @@ import tempfile
 import time
 
 from harness import OwnBrokerTest, main, needs, run, ternmq_only, wait_for
-from raw_client import CONNACK, PUBACK, Closed, RawClient, connect_packet, publish_packet
+from limit_case import DURABLE, attempt
+from raw_client import PUBACK, RawClient, publish_packet
 from support.broker_process import free_port
 from support.certificates import secure_listener
 
@@ -17,88 +18,13 @@ RATE_EXCEEDED, BANNED, BUSY, QUOTA_EXCEEDED = 0x9F, 0x8A, 0x89, 0x97
 # So many connections, one after the other, are faster than the rate even where each takes 0.2 s.
 RATE, TRIES = 5, 100
 
-DURABLE = {"clean": False, "props": {"session_expiry_interval": 3600}}
-
-
-def attempt(port, version=5, client_id=None, source=None, **options):
-    """The reason code of a CONNACK, or None where the connection was closed without one."""
-    try:
-        client = RawClient(port, version, client_id, connect=False, source=source)
-    except OSError:
-        return None
-    try:
-        client.send(connect_packet(client.client_id, version, **options))
-        return client.expect(CONNACK).reason
-    except (Closed, OSError):
-        return None
-    finally:
-        client.close()
-
 
 @ternmq_only
 class Rates(OwnBrokerTest):
-    def count_welcome(self, broker, tries, **options):
-        answers = [attempt(broker.port, **options) for _ in range(tries)]
-        self.assertLessEqual(set(answers), {0, None, RATE_EXCEEDED})
-        return answers.count(0), answers.count(RATE_EXCEEDED)
-
-    def test_connects_of_the_node(self):
-        broker = self.start({"limits.connect_rate": RATE})
-        begin = time.monotonic()
-        welcome, told = self.count_welcome(broker, TRIES)
-        passed = time.monotonic() - begin
-        self.assertLessEqual(welcome, RATE + RATE * passed + 1)
-        self.assertGreater(welcome, 0)
-        self.assertGreater(told, 0)
-        self.assertGreater(broker.metric("ternmq_connections_turned_away_total", reason="node_rate"), 0)
-        broker.await_lines("connection refused")
-        wait_for(lambda: attempt(broker.port) == 0, "a client to be welcome when a token is there again")
-
-    def test_connects_of_a_listener(self):
-        broker = self.start(listener={"connect_rate": RATE})
-        welcome, told = self.count_welcome(broker, TRIES)
-        self.assertGreater(welcome, 0)
-        self.assertGreater(told, 0)
-        self.assertGreater(broker.metric("ternmq_connections_turned_away_total", reason="listener_rate"), 0)
-
-    def test_connects_of_an_address_leave_others_alone(self):
-        broker = self.start({"limits.connect_rate_per_address": RATE})
-        _, told = self.count_welcome(broker, TRIES, source="127.0.0.77")
-        self.assertGreater(told, 0)
-        self.assertEqual(self.count_welcome(broker, RATE, source="127.0.0.78"), (RATE, 0))
-        self.assertGreater(broker.metric("ternmq_connections_turned_away_total", reason="address_rate"), 0)
-
     def test_3_1_1_is_told_that_the_server_is_unavailable(self):
         broker = self.start({"limits.connect_rate": RATE})
         answers = [attempt(broker.port, 4) for _ in range(TRIES)]
         self.assertIn(3, answers)
-
-    def test_messages_of_a_client_are_read_later_and_none_is_lost(self):
-        broker = self.start({"limits.publish_rate": 50})
-        receiver, sender = RawClient(broker.port, 5), RawClient(broker.port, 5)
-        receiver.subscribe("rate/#", qos=0)
-        begin = time.monotonic()
-        for number in range(150):
-            sender.publish("rate/topic", str(number))
-        got = [receiver.expect_publish(deadline_s=30).payload for _ in range(150)]
-        passed = time.monotonic() - begin
-        self.assertEqual(got, [str(number).encode() for number in range(150)])
-        self.assertGreater(passed, 1.8)  # 50 at once, 100 at 50 a second
-        self.assertGreater(broker.metric("ternmq_reading_paused_total", cause="rate"), 0)
-        # Another client has a bucket of its own.
-        other = RawClient(broker.port, 5)
-        self.assertEqual(other.publish_acked("else/topic").reason & 0x80, 0)
-
-    def test_bytes_of_a_client(self):
-        broker = self.start({"limits.publish_bytes_rate": "100KiB"})
-        receiver, sender = RawClient(broker.port, 5), RawClient(broker.port, 5)
-        receiver.subscribe("rate/#", qos=1)
-        begin = time.monotonic()
-        for number in range(30):
-            sender.publish("rate/topic", bytes([number]) * 10240)
-        for number in range(30):
-            self.assertEqual(receiver.expect_publish(deadline_s=30).payload, bytes([number]) * 10240)
-        self.assertGreater(time.monotonic() - begin, 1.8)
 
 
 @ternmq_only
@@ -157,17 +83,6 @@ class Bans(OwnBrokerTest):
             file.write(text)
         broker.process.send_signal(signal.SIGHUP)
         broker.await_lines(line, times)
-
-    def test_flapping_clients_are_kept_out_for_a_time(self):
-        broker = self.start({"limits.flapping_connects": 3, "limits.flapping_window": "30s", "limits.flapping_ban": "2s"})
-        for _ in range(3):
-            self.assertEqual(attempt(broker.port, client_id="flapper"), 0)
-        begin = time.monotonic()
-        self.assertEqual(attempt(broker.port, client_id="flapper"), RATE_EXCEEDED)
-        self.assertEqual(attempt(broker.port, client_id="steady"), 0)
-        wait_for(lambda: attempt(broker.port, client_id="flapper") == 0, "the ban to end", 20)
-        self.assertGreater(time.monotonic() - begin, 1.8)
-        self.assertGreater(broker.metric("ternmq_clients_turned_away_total", reason="flapping"), 0)
 
 
 RELOADED = """node: {name: test, data_dir: "{data_dir}", memory: %(memory)s}

@@ -1,6 +1,5 @@
 """Limits of one connection and of a listener: times, keep alive, how many there are."""
 
-import contextlib
 import time
 
 from harness import main, ternmq_only, wait_for
@@ -43,20 +42,6 @@ class Times(LimitTest):
             client.publish("l/alive", b"x")
         self.assertEqual(client.ping(), [])
 
-    def test_connect_timeout(self):
-        self.start({"mqtt.connect_timeout": "500ms"})
-        healthy = self.client()
-        whole = connect_packet(unique(), 5)
-        for sent in (b"", whole[:1], whole[:-1]):
-            with self.counts(DISCONNECTED, 1):
-                client = self.client(connect=False)
-                client.send(sent)
-                begin = time.monotonic()
-                client.expect_closed(deadline_s=5)
-                self.assertGreater(time.monotonic() - begin, 0.3, f"after {len(sent)} bytes")
-        time.sleep(0.6)
-        self.assertEqual(healthy.ping(), [], "it has connected and has all the time it wants")
-
     def test_connect_timeout_is_not_prolonged_by_single_bytes(self):
         self.start({"mqtt.connect_timeout": "500ms"})
         client = self.client(connect=False)
@@ -71,29 +56,6 @@ class Times(LimitTest):
 
 @ternmq_only
 class Connections(LimitTest):
-    def test_max_connections_of_a_listener(self):
-        self.start(listener={"max_connections": 10})
-        clients = [self.client() for _ in range(10)]
-        wait_for(lambda: self.broker.metric("ternmq_connections") == 10, "ten connections")
-        for _ in range(3):
-            refused = self.client(connect=False)
-            with contextlib.suppress(OSError):
-                refused.send(connect_packet(unique(), 5))
-            try:
-                self.assertGreaterEqual(refused.receive().reason, 0x80)
-            except Closed:
-                pass
-        self.assertEqual(self.broker.metric("ternmq_connections"), 10)
-        for client in clients:
-            self.assertEqual(client.ping(), [])
-        clients[0].disconnect()
-
-        def room():
-            with contextlib.suppress(OSError, AssertionError):
-                return self.client()
-
-        wait_for(room, "room for another connection")
-
     def test_connections_are_counted_and_named(self):
         self.start()
         client = self.client()

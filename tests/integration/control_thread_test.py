@@ -1,45 +1,15 @@
 """The directory and the serving lease have their own thread, beside the store thread."""
 
-import contextlib
-import ctypes
-import os
 import unittest
-from pathlib import Path
 
 from harness import main, ternmq_only, wait_for
 from raw_client import PUBACK, PUBLISH, RawClient
 from support.cluster import Cluster
+from support.hung_thread import stop_store_thread
 
 DURABLE = {"session_expiry_interval": 1000}
 DEADLINE_S = 60
 MIB = 1 << 20
-PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
-WAIT_FOR_THREADS = 0x40000000
-EPOLL_WAITS = {"x86_64": ("232", "281"), "aarch64": ("22",)}.get(os.uname().machine)
-libc = ctypes.CDLL(None)
-
-
-@contextlib.contextmanager
-def stop_store_thread(node):
-    """Stops it in epoll_wait, where it holds no lock that other threads need."""
-    task = next(task for task in Path(f"/proc/{node.process.pid}/task").iterdir() if (task / "comm").read_text() == "store\n")
-    thread = int(task.name)
-
-    def try_stop():
-        if not EPOLL_WAITS or libc.ptrace(PTRACE_SEIZE, thread, None, None) != 0:
-            raise unittest.SkipTest("ptrace is not available")
-        libc.ptrace(PTRACE_INTERRUPT, thread, None, None)
-        os.waitpid(thread, WAIT_FOR_THREADS)
-        if (task / "syscall").read_text().split()[0] in EPOLL_WAITS:
-            return True
-        libc.ptrace(PTRACE_DETACH, thread, None, None)
-        return False
-
-    try:
-        wait_for(try_stop, "the store thread to sleep", DEADLINE_S)
-        yield
-    finally:
-        libc.ptrace(PTRACE_DETACH, thread, None, None)
 
 
 @ternmq_only

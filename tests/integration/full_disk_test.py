@@ -2,10 +2,15 @@
 was acknowledged stays, and it goes on by itself when there is room."""
 
 import os
+import time
 
 from device import Device
 from harness import OwnBrokerTest, main, ternmq_only, wait_for
+from lost_quorum_test import run_ternctl
+from problems_test import await_problems
 from raw_client import PUBACK, PUBLISH, Closed, RawClient, unique
+from support.cluster import Cluster
+from support.seed import RANDOM
 
 MIB = 1 << 20
 QUOTA_EXCEEDED = 0x97
@@ -115,6 +120,129 @@ class FullDiskTest(OwnBrokerTest):
             rest.append(got.payload.split()[0])
         self.assertLessEqual(len(rest), 2, "one message waited for room")
         broker.stop(deadline_s=30)
+
+
+@ternmq_only
+class FreeingSpaceTest(OwnBrokerTest):
+    """The broker's own data fills the disk, and only the means of the runbook free it."""
+
+    SETTINGS = {"storage.free_bytes_min": "16MiB", "storage.checkpoint_interval": "1d", "cluster.shards": 2}
+    PAYLOAD = RANDOM.randbytes(200_000)
+
+    def make_data_dir(self):
+        self.device = Device(self, "180m")
+        self.device.fill(leave=72 * MIB)
+        return os.path.join(self.device.path, "data")
+
+    def start_node(self):
+        self.nodes = [self.start(self.SETTINGS, data_dir=self.make_data_dir())]
+
+    def ternctl(self, line):
+        done = run_ternctl(self.nodes[0], *line.split())
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
+
+    def connect(self, client_id=None, node=None):
+        props = {"session_expiry_interval": 600 if client_id else 0}
+        return self.enterContext(RawClient((node or self.nodes[0]).port, 5, client_id or unique(), clean=False, props=props))
+
+    def subscribe_and_leave(self, client_id, topic_filter="t/#"):
+        client = self.connect(client_id)
+        client.subscribe(topic_filter, qos=1)
+        client.disconnect()
+
+    def fill(self, prefix="t", **options):
+        """Publishes until every node has rejected for longer than a checkpoint takes. Returns the accepted topics."""
+        clients, topics = [self.connect(node=node) for node in self.nodes], []
+        accepted_at = time.monotonic()
+        while time.monotonic() < accepted_at + 2.5:
+            self.assertLess(len(topics), 400, "the disk does not fill")
+            topic = f"{prefix}/{len(topics)}"
+            if any(client.publish_acked(topic, self.PAYLOAD, **options).reason != QUOTA_EXCEEDED for client in clients):
+                topics.append(topic)
+                accepted_at = time.monotonic()
+            else:
+                time.sleep(0.1)
+        return topics
+
+    def await_space(self):
+        for node in self.nodes:
+            client = self.connect(node=node)
+            wait_for(lambda: client.publish_acked("other", "x").reason < 0x80, "an accepted publish", 60, 0.2)
+
+    def test_a_subscriber_returns_to_three_full_nodes(self):
+        cluster = Cluster(3, self.SETTINGS)
+        for node in cluster:
+            node.data_dir = self.make_data_dir()
+        self.nodes = self.enterContext(cluster)
+        self.subscribe_and_leave("reader")
+        topics = self.fill()
+        self.assertGreater(len(topics), 30)
+        self.assertEqual([node.get("/readyz")[0] for node in self.nodes], [200] * 3, "a load balancer lets it in")
+        reader = self.connect("reader")
+        for topic in topics:
+            reader.ack(PUBACK, reader.expect_publish(self.PAYLOAD, topic=topic).packet_id)
+        self.await_space()
+
+    def test_a_session_is_deleted_after_a_crash(self):
+        self.start_node()
+        self.subscribe_and_leave("reader")
+        self.fill()
+        self.nodes[0].kill()
+        self.nodes[0].start_again().await_ready()
+        self.fill()
+        self.assertIn("reader", self.ternctl("sessions list --sort queued --limit 10"))
+        self.ternctl("sessions delete reader")
+        self.await_space()
+
+    def test_retained_messages_are_deleted_while_others_arrive_with_qos_0(self):
+        self.start_node()
+        topics = self.fill(retain=True)
+        client = self.connect()
+        for topic in topics:
+            client.publish(f"late/{topic}", self.PAYLOAD, retain=True)
+        wait_for(lambda: self.nodes[0].metric("ternmq_retained_deferred") >= len(topics), "the values to stay in memory")
+        self.ternctl(f"retained delete {topics.pop()}")
+        for topic in topics:
+            client.publish(f"late/{topic}", retain=True)
+            self.assertLess(client.publish_acked(topic, retain=True).reason, 0x80)
+        self.await_space()
+
+    def test_a_stream_is_deleted_and_a_queue_is_purged(self):
+        self.start_node()
+        for add, prefix, remove in (("stream add s s/# --max-bytes 40MiB", "s", "stream delete s"),
+                                    ("queue add q q/# --max-bytes 40MiB", "q", "queue purge q")):
+            with self.subTest(remove):
+                self.ternctl(add)
+                self.fill(prefix)
+                self.ternctl(remove)
+                self.await_space()
+
+    def test_a_tenant_is_deleted(self):
+        settings = {**self.SETTINGS, "tenancy.auto_create": True}
+        self.nodes = [self.start(settings, listener={"tenant": "acme"}, data_dir=self.make_data_dir())]
+        self.subscribe_and_leave("reader")
+        self.fill()
+        self.ternctl("tenant delete acme")
+        wait_for(lambda: "acme" not in self.ternctl("tenant list"), "the tenant to be gone", 60, 0.5)
+        self.await_space()
+
+    def test_streams_must_fit_the_disk(self):
+        self.start_node()
+        self.device.give_back()
+        refused = run_ternctl(self.nodes[0], *"stream add s t/# --max-bytes 120MiB".split())
+        self.assertIn("is 53 MiB after its journal and reserve", refused.stderr)
+        self.device.remount("size=1g")
+        self.ternctl("stream add s t/# --max-bytes 120MiB")
+        self.nodes[0].stop()
+        self.device.remount("size=180m")
+        self.nodes[0].start_again().await_ready()
+        await_problems(self.nodes[0], {("streams_exceed_disk", "test-node")})
+        self.ternctl("stream set s --max-bytes 53MiB")
+        client = self.connect()
+        for number in range(750):
+            self.assertEqual(client.publish_acked(f"t/{number}", self.PAYLOAD).reason, 0)
+        await_problems(self.nodes[0], (), {("streams_exceed_disk", "test-node")})
 
 
 if __name__ == "__main__":

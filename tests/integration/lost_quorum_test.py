@@ -82,7 +82,8 @@ class LostQuorum(OwnBrokerTest):
         self.assertIn(problem, status["quorum_problem"])
         self.assertEqual([(one["node"], one["leads"]) for one in status["nodes"] if one["state"] == "up"],
                          [(get_name(survivor), False)])
-        self.assert_done(run_ternctl(survivor, "cluster", "members"), 0, problem, "--force-new-cluster")
+        self.assert_done(run_ternctl(survivor, "cluster", "members"), 0, problem, "runbooks.md#ternmqquorumlost")
+        self.assertNotIn("force-new-cluster", survivor.log(), "the node cannot know that it is not merely cut off")
         self.assert_done(run_ternctl(survivor, "cluster", "leave", names[0]), 1, problem)
         self.assert_done(run_ternctl(survivor, "health"), 1, problem)
         self.assertEqual([survivor.metric("ternmq_nodes", state=state) for state in ("up", "down")], [1, 2])

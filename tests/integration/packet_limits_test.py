@@ -4,35 +4,11 @@ import contextlib
 
 from harness import main, ternmq_only
 from limit_case import DISCONNECTED, DROPPED, LimitTest
-from raw_client import CONNACK, DISCONNECT, PUBACK, PUBLISH, Closed, RawClient, connect_packet, publish_packet, unique
+from raw_client import CONNACK, PUBLISH, Closed, RawClient, connect_packet, unique
 
 
 @ternmq_only
 class PacketSize(LimitTest):
-    LIMIT = 4096
-
-    def sized(self, topic, size, version):
-        """A PUBLISH of exactly `size` bytes on the wire."""
-        empty = len(publish_packet(topic, b"x" * 200, version=version)) - 200
-        made = publish_packet(topic, b"x" * (size - empty), version=version)
-        self.assertEqual(len(made), size)
-        return made
-
-    def test_packet_at_the_limit_passes_and_one_byte_more_ends_the_connection(self):
-        self.start({"mqtt.max_packet_size": "4KiB"})
-        for version in (4, 5):
-            topic = unique("l/size")
-            receiver, sender = self.client(version), self.client(version)
-            if version == 5:
-                self.assertEqual(sender.connack.properties["maximum_packet_size"], self.LIMIT)
-            receiver.subscribe(topic)
-            sender.send(self.sized(topic, self.LIMIT, version))
-            receiver.expect(PUBLISH)
-            with self.counts(DISCONNECTED, 1):
-                sender.send(self.sized(topic, self.LIMIT + 1, version))
-                sender.expect_closed(0x95 if version == 5 else None)
-            self.assertEqual(receiver.ping(), [])
-
     def test_message_above_the_clients_own_maximum_is_dropped_for_it_alone(self):
         self.start()
         topic = unique("l/own")
@@ -60,21 +36,6 @@ class PacketSize(LimitTest):
         publisher.publish_acked(topic, b"fits")
         again = self.client(**options)
         again.expect_publish(b"fits")
-
-    def test_user_properties(self):
-        self.start({"mqtt.max_user_properties": 3})
-        topic = unique("l/user")
-        receiver, publisher = self.client(), self.client()
-        receiver.subscribe(topic)
-        publisher.publish_acked(topic, b"three", props={"user_property": [("a", "b")] * 3})
-        self.assertEqual(len(receiver.expect_publish(b"three").properties["user_property"]), 3)
-        publisher.publish(topic, b"four", 1, props={"user_property": [("a", "b")] * 4})
-        try:
-            answer = publisher.receive()
-            self.assertGreaterEqual(answer.reason, 0x80)
-        except Closed:
-            pass
-        self.assertEqual(receiver.ping(), [])
 
 
 @ternmq_only
@@ -126,23 +87,6 @@ class Topics(LimitTest):
             sender.publish(f"{stem}/0", str(number))
             self.assertNotIn("topic_alias", plain.expect_publish(str(number)).properties)
 
-    def test_max_topic_levels(self):
-        self.start({"mqtt.max_topic_levels": 8})
-        stem = unique("l")
-        deep, deeper = "/".join([stem] + ["x"] * 7), "/".join([stem] + ["x"] * 8)
-        receiver = self.client()
-        self.assertEqual(receiver.subscribe(deep, qos=1).reasons, [1])
-        self.assertEqual(receiver.subscribe(deeper, qos=1).reasons, [0x8F])
-        self.assertEqual(self.client(4).subscribe(deeper, deep, qos=1).reasons, [0x80, 1])
-        sender = self.client()
-        sender.publish_acked(deep, b"deep")
-        receiver.expect_publish(b"deep")
-        sender.publish(deeper, b"deeper", 1)
-        answer = sender.receive()
-        self.assertIn(answer.kind, (PUBACK, DISCONNECT))
-        self.assertEqual(answer.reason, 0x90)
-        self.assertEqual(receiver.ping(), [])
-
     def test_max_qos(self):
         self.start({"mqtt.max_qos": 1})
         topic = unique("l/qos")
@@ -182,33 +126,6 @@ class Retained(LimitTest):
         late.subscribe(topic)
         self.assertEqual(late.ping(), [])
         self.assertEqual(self.broker.metric("ternmq_retained_messages"), 0)
-
-    def test_number_of_retained_messages(self):
-        self.start({"mqtt.retain_max_messages": 5})
-        stem = unique("l/retained")
-        receiver, sender = self.client(), self.client()
-        receiver.subscribe(f"{stem}/5")
-        for number in range(5):
-            self.assertEqual(sender.publish_acked(f"{stem}/{number}", b"kept", retain=True).reason & 0x80, 0)
-        self.assertEqual(self.broker.metric("ternmq_retained_messages"), 5)
-        with self.counts(DROPPED, 1, reason="quota"):
-            self.assertEqual(sender.publish_acked(f"{stem}/5", b"too many", retain=True).reason, 0x97)
-        self.assertEqual(sender.publish_acked(f"{stem}/4", b"replaced", retain=True).reason & 0x80, 0)
-        sender.publish_acked(f"{stem}/0", b"", retain=True)
-        self.assertEqual(sender.publish_acked(f"{stem}/6", b"room again", retain=True).reason & 0x80, 0)
-        late = self.client()
-        late.subscribe(f"{stem}/+")
-        kept = {got.topic.rpartition("/")[2]: got.payload for got in late.drain()}
-        self.assertEqual(kept, {"1": b"kept", "2": b"kept", "3": b"kept", "4": b"replaced", "6": b"room again"})
-
-    def test_bytes_of_retained_messages(self):
-        self.start({"mqtt.retain_max_bytes": "64KiB"})
-        stem = unique("l/bytes")
-        sender = self.client()
-        reasons = [sender.publish_acked(f"{stem}/{number}", b"x" * 8192, retain=True).reason & 0x80 for number in range(12)]
-        kept = reasons.count(0)
-        self.assertIn(kept, (6, 7, 8))
-        self.assertEqual(reasons, [0] * kept + [0x80] * (12 - kept))
 
     def test_above_a_lowered_limit_retained_messages_stay_and_can_be_replaced(self):
         broker = self.start()

@@ -7,6 +7,7 @@ import pathlib
 import re
 import signal
 import tempfile
+import time
 import unittest
 
 from device import Device
@@ -15,7 +16,7 @@ from lost_quorum_test import run_ternctl
 from raw_client import CONNACK, RawClient, connect_packet
 from support.admin_port import ask
 from support.certificates import Authority
-from support.cluster import Cluster
+from support.cluster import Cluster, cluster_settings
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 READER = "reader-reader-reader"
@@ -80,13 +81,48 @@ class Standalone(OwnBrokerTest):
         device.give_back()
         await_problems(broker, (), {("disk_full", "test-node")})
 
+    def test_every_user_of_tls_reports_an_expired_ca_until_it_is_replaced(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        authority = Authority(folder)
+        cert, key = authority.issue("server", "localhost", days=1)
+        old, _ = authority.issue_expired("old", "old")
+        nobody, kafka = f"127.0.0.1:{free_port()}", pathlib.Path(folder, "kafka")
+        kafka.write_text(f"bootstrap.servers={nobody}\nssl.ca.location={old}\n", encoding="ascii")
+        bundle = pathlib.Path(folder, "bundle")
+        bundle.write_bytes(pathlib.Path(authority.cert).read_bytes() + pathlib.Path(old).read_bytes())
+        public = pathlib.Path(folder, "public")
+        public.write_bytes(bundle.read_bytes() * 30)
+        targets = {"http": {"url": f"https://{nobody}/", "tls": {"ca": old}},
+                   "kafka": {"properties_file": str(kafka), "topic": "t"},
+                   "postgresql": {"url": f"postgresql://u@{nobody}/d?sslrootcert={old}", "table": "t"}}
+        broker = self.start({
+            **cluster_settings(1)[0], "cluster.tls.cert": cert, "cluster.tls.key": key, "cluster.tls.ca": str(bundle),
+            "auth.http.url": f"https://{nobody}/", "auth.http.ca_file": old,
+            "bridges": [{"name": name, "addresses": [f"mqtts://{nobody}"], "tls": {"ca": ca}, "topics": [{"filter": name}]}
+                        for name, ca in (("private", old), ("public", str(public)))],
+            "hooks": [{"name": "audit", "grpc": nobody, "tls": {"ca": old}, "intercept": {"topics": ["audited"]}}],
+            "sinks": [{"name": name, "filter": name, name: target} for name, target in targets.items()],
+        }, listener={"type": "mqtts", "tls": {"cert": cert, "key": key, "client_ca": old}})
+
+        def list_expiring():
+            return {(item["subject_type"], item["subject"]) for item in list_problems(broker)["problems"]
+                    if item["kind"] == "certificate_expiring"}
+
+        expected = {("cluster", ""), ("auth", ""), ("bridge", "private"), ("hook", "audit"),
+                    ("listener", f"127.0.0.1:{broker.port}"), *(("sink", name) for name in targets)}
+        self.assertEqual(wait_for(list_expiring, "the first check", 60, 0.2), expected)
+        self.assertEqual(time.gmtime(broker.metric("ternmq_tls_expiry_timestamp_seconds", type="bridge")).tm_year, 2020)
+        authority.issue("old", "old")
+        wait_for(lambda: list_expiring() == {("cluster", "")}, "the renewal", 60, 0.2)
+        self.assertEqual(len(broker.await_lines("must be renewed")), len(expected))
+
     def test_queue_bridge_hook_and_certificate_with_a_read_token(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
         tokens, wrong = os.path.join(folder, "tokens"), os.path.join(folder, "wrong")
         pathlib.Path(tokens).write_text(f"{READER} read bob\n", encoding="ascii")
         pathlib.Path(wrong).write_text("wrong-wrong-wrong-wrong\n", encoding="ascii")
         authority = Authority(folder)
-        cert, key = authority.issue("server", "localhost", days=1)
+        cert, key = authority.issue_expired("server", "localhost")
         secure = self.start(listener={"type": "mqtts", "tls": {"cert": cert, "key": key}})
         nobody = f"127.0.0.1:{free_port()}"
         broker = self.start({

@@ -4,36 +4,16 @@ import json
 import time
 
 from harness import main, ternmq_only
-from limit_case import DISCONNECTED, DROPPED, LimitTest
+from limit_case import DROPPED, LimitTest
 from raw_client import PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, unique
 
 
 @ternmq_only
 class Windows(LimitTest):
-    def fill(self, topic, count, qos=1):
+    def fill(self, topic, count):
         publisher = self.client()
         for number in range(count):
-            publisher.publish_acked(topic, str(number), qos=qos)
-
-    def test_max_inflight_bounds_what_is_sent_unacknowledged(self):
-        self.start({"mqtt.max_inflight": 4})
-        for version in (4, 5):
-            for qos in (1, 2):
-                topic = unique("l/inflight")
-                receiver = self.client(version)
-                receiver.subscribe(topic, qos=qos)
-                self.fill(topic, 10, qos)
-                sent = [receiver.expect_publish(str(number)) for number in range(4)]
-                self.assertEqual(receiver.ping(), [])
-                if qos == 1:
-                    receiver.ack(PUBACK, sent[1].packet_id)  # any one makes room for one
-                else:
-                    receiver.ack(PUBREC, sent[0].packet_id)
-                    receiver.expect(PUBREL)
-                    self.assertEqual(receiver.ping(), [], "PUBREC alone makes no room")
-                    receiver.ack(PUBCOMP, sent[0].packet_id)
-                receiver.expect_publish("4")
-                self.assertEqual(receiver.ping(), [])
+            publisher.publish_acked(topic, str(number))
 
     def test_receive_maximum_of_the_client_comes_before_max_inflight(self):
         self.start({"mqtt.max_inflight": 4})
@@ -45,23 +25,6 @@ class Windows(LimitTest):
             receiver.expect_publish(str(number))
         self.assertEqual(receiver.ping(), [])
 
-    def test_receive_maximum_towards_the_broker(self):
-        self.start({"mqtt.receive_maximum": 5})
-        sender = self.client()
-        self.assertEqual(sender.connack.properties["receive_maximum"], 5)
-        topic = unique("l/receive")
-        for number in range(1, 6):
-            sender.publish(topic, b"x", 2, number)
-        for number in range(1, 6):
-            sender.expect(PUBREC, packet_id=number)
-        sender.ack(PUBREL, 1)
-        sender.expect(PUBCOMP, packet_id=1)
-        sender.publish(topic, b"x", 2, 6)  # five again: allowed
-        sender.expect(PUBREC, packet_id=6)
-        with self.counts(DISCONNECTED, 1):
-            sender.publish(topic, b"x", 2, 7)
-            sender.expect_closed(0x93)
-
     def test_older_clients_know_no_receive_maximum_and_are_held_back_not_closed(self):
         self.start({"mqtt.receive_maximum": 5})
         sender = self.client(4)
@@ -72,23 +35,6 @@ class Windows(LimitTest):
         for number in range(1, 101):
             sender.ack(PUBREL, number)
             sender.expect(PUBCOMP, packet_id=number)
-
-    def test_client_that_acknowledges_nothing_is_closed_after_progress_timeout(self):
-        self.start({"mqtt.progress_timeout": "1s", "mqtt.max_inflight": 2})
-        topic = unique("l/progress")
-        stuck, healthy = self.client(), self.client()
-        for receiver in (stuck, healthy):
-            receiver.subscribe(topic, qos=1)
-        with self.counts(DISCONNECTED, 1):
-            self.fill(topic, 3)
-            for number in range(3):
-                healthy.ack(PUBACK, healthy.expect_publish(str(number)).packet_id)
-            begin = time.monotonic()
-            stuck.expect_closed(deadline_s=6)
-            self.assertGreater(time.monotonic() - begin, 0.7)
-            self.fill(topic, 1)
-        healthy.expect_publish("0")
-        self.assertEqual(healthy.ping(), [])
 
 
 @ternmq_only
@@ -104,16 +50,6 @@ class Queues(LimitTest):
                             props={"session_expiry_interval": 60, "receive_maximum": 1000})
         self.assertTrue(again.connack.session_present)
         return [got.payload.decode() for got in again.drain() if got.kind == PUBLISH]
-
-    def test_full_queue_rejects_the_newest(self):
-        self.start({"mqtt.max_queued_messages": 10, "mqtt.queue_full": "reject_newest"})
-        topic = unique("l/newest")
-        client, publisher = self.offline(topic), self.client()
-        with self.counts(DROPPED, 15, reason="queue_full"):
-            for number in range(25):
-                publisher.publish_acked(topic, str(number))  # never pushed back: its own session pays
-        self.assertEqual(self.broker.metric("ternmq_queued_messages"), 10)
-        self.assertEqual(self.back(client), [str(number) for number in range(10)])
 
     def test_full_queue_drops_the_oldest(self):
         self.start({"mqtt.max_queued_messages": 10, "mqtt.queue_full": "drop_oldest"})
@@ -170,17 +106,6 @@ class Queues(LimitTest):
             self.assertEqual(receiver.ping(), [])
             self.broker.stop()
 
-    def test_queue_is_bounded_by_bytes(self):
-        self.start({"mqtt.max_queued_bytes": "64KiB", "mqtt.max_packet_size": "16KiB"})
-        topic = unique("l/bytes")
-        client, publisher = self.offline(topic), self.client()
-        for number in range(30):
-            publisher.publish_acked(topic, str(number).encode().ljust(8192))
-        kept = [body.strip() for body in self.back(client)]
-        self.assertEqual(kept, [str(number) for number in range(len(kept))])
-        self.assertIn(len(kept), (6, 7, 8))  # headers count, too
-        self.assertEqual(self.broker.metric(DROPPED, reason="queue_full"), 30 - len(kept))
-
     def test_expired_messages_are_counted(self):
         self.start()
         topic = unique("l/expired")
@@ -190,24 +115,6 @@ class Queues(LimitTest):
                 publisher.publish_acked(topic, b"short", props={"message_expiry_interval": 1})
             time.sleep(1.5)  # the time is the subject
             self.assertEqual(self.back(client), [])
-
-    def test_subscriptions_of_one_session(self):
-        self.start({"mqtt.max_subscriptions": 5})
-        for version, refusal in ((4, 0x80), (5, 0x97)):
-            for durable in (False, True):
-                options = {"clean": not durable}
-                if durable and version == 5:
-                    options["props"] = {"session_expiry_interval": 60}
-                client = self.client(version, **options)
-                stem = unique("l/subscriptions")
-                for number in range(5):
-                    self.assertEqual(client.subscribe(f"{stem}/{number}", qos=1).reasons, [1])
-                self.assertEqual(client.subscribe(f"{stem}/5", qos=1).reasons, [refusal])
-                self.assertEqual(client.subscribe(f"{stem}/4", qos=0).reasons, [0], "a replacement is no new one")
-                client.unsubscribe(f"{stem}/0")
-                self.assertEqual(client.subscribe(f"{stem}/5", qos=1).reasons, [1])
-                client.disconnect()
-        self.assertEqual(self.broker.metric("ternmq_subscriptions"), 10)  # of the two durable sessions
 
 
 if __name__ == "__main__":

@@ -305,6 +305,7 @@ class Rotation(TlsTest):
         wait_for(lambda: broker.metric("ternmq_tls_reloads_total", result="refused") >= 1, "the refusal", 30)
         self.assertEqual(broker.metric("ternmq_tls_files_refused"), 1)
         broker.await_lines("does not match the certificate")
+        self.assertIn("does not match the certificate", broker.post("/api/v1/config/reload")[1])
         self.assertEqual(self.seen(port), "second")
         self.ping_all(socks)
 

@@ -3,8 +3,9 @@ add_test(NAME nemesis.checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}
 add_test(NAME nemesis.bridge_checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/checks_bridge_test.py)
 add_test(NAME nemesis.stream_checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/checks_streams_test.py)
 add_test(NAME nemesis.tenant_checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/checks_tenants_test.py)
-set_tests_properties(nemesis.checker nemesis.bridge_checker nemesis.stream_checker nemesis.tenant_checker PROPERTIES
-  LABELS "unit" TIMEOUT 60)
+add_test(NAME nemesis.service_checker COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/checks_service_test.py)
+set_tests_properties(nemesis.checker nemesis.bridge_checker nemesis.stream_checker nemesis.tenant_checker
+  nemesis.service_checker PROPERTIES LABELS "unit" TIMEOUT 60)
 
 # Preloaded into the broker, it is the disk beneath it. Not below a sanitizer, which wants to be first.
 add_library(faulty_disk SHARED disk/faulty_disk.cc)
@@ -40,10 +41,15 @@ if(TARGET ternmq)
     --fault kill,leader --kills 3 --seconds 25 --seed 1)
   set_tests_properties(nemesis.large_messages PROPERTIES LABELS "integration;long")
   if(NOT TERN_SANITIZE)
+    set(one_round --cluster 3 --set cluster.shards=4 --kills 1 --hold 8)
+    tern_nemesis_test(lasting_cut --lasting cut --at leader ${one_round} --seed 1)
+    tern_nemesis_test(lasting_large_packets --lasting large-packets --at follower ${one_round} --seed 1)
+    set_tests_properties(nemesis.lasting_cut nemesis.lasting_large_packets PROPERTIES
+      SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
     tern_nemesis_test(every_fault --cluster 3 --haproxy --load 0.2 --rest 0.05 --set cluster.shards=4
       --fault everything --kills 100000 --seconds 100 --seed 1)
     set_tests_properties(nemesis.every_fault PROPERTIES LABELS "integration;slow;long" TIMEOUT 1200)
-    foreach(name wrong_clock nodes slow_disk)
+    foreach(name wrong_clock nodes slow_disk stuck)
       tern_python_test(nemesis.${name} ${name}_test.py TIMEOUT 300 LABELS integration
         ENVIRONMENT TERN_FAULTY_DISK=$<TARGET_FILE:faulty_disk> TERN_JUMPING_CLOCK=$<TARGET_FILE:jumping_clock>)
     endforeach()

@@ -144,7 +144,7 @@ class Prober(Client):
         elif self.settled() and self.voice.state == UP:
             if self._sent is None and not self.world.draining:
                 self._sent, self._at = self.voice.publish(next(iter(self.filters)), 1), now
-            elif self._sent and now - self._at > self.PATIENCE_S * SLOWNESS:
+            elif self._sent and now - self._at > self.PATIENCE_S * SLOWNESS + self.world.outage_s:
                 self._tell("vain", self._sent)
                 self.drop()
 
@@ -249,10 +249,11 @@ class RetainedReader(Client):
             self._early = False
             self.connect(now)
         elif self.settled():
+            long_s = self.LONG_S + self.world.outage_s
             if self._since is None:
                 self._since, self._until = now, now + self.SHORT_S
-            elif now >= self._until and not (now < self._since + self.LONG_S and self._must_come()):
-                if self._read or now >= self._since + self.LONG_S:
+            elif now >= self._until and not (now < self._since + long_s and self._must_come()):
+                if self._read or now >= self._since + long_s:
                     self._tell("read", topic=self._topic)
                 if self.world.draining and self._topic in self._left:
                     self._left.remove(self._topic)

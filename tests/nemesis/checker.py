@@ -22,6 +22,7 @@ def check(history):
              for place, event in tables.ended]
     found += [Violation("protocol", "G9", f"{event.client}: {event.info['text']}", (place,))
               for place, event in tables.faults]
+    found += [Violation("outage", "G14", event.info["text"]) for event in history if event.kind == "outage"]
     for one in CHECKS:
         found += one(tables)
     return found

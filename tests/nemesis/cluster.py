@@ -70,19 +70,19 @@ class Cluster:
         """Whoever needs a majority of what this member keeps has one without it, whoever else dies then: so it is
         for each that lives, as one that has just come may know an older membership."""
         try:
-            return all(node.name not in copies or len(copies) > 2 for asked in self.members for copies in self._copies(asked))
+            return all(node.name not in copies or len(copies) > 2 for asked in self.members for copies in self.list_voters(asked))
         except OSError:
             return False
 
     def has_all_copies(self):
         """Any one member could lose its disk."""
         try:
-            return all(len(copies) > 2 for asked in self.members for copies in self._copies(asked))
+            return all(len(copies) > 2 for asked in self.members for copies in self.list_voters(asked))
         except OSError:
             return False
 
     @staticmethod
-    def _copies(asked):
+    def list_voters(asked):
         """Of the directory and of each shard: the names of the nodes that have it whole and vote."""
         members = asked.ask("/api/v1/cluster/members")["members"]
         names = {one["name"] for one in members}
@@ -98,6 +98,12 @@ class Cluster:
             self.network.cut(sender, receiver)
             self.cuts.add((sender, receiver))
 
+    def repair_cut(self, sender, receiver):
+        if (sender, receiver) in self.cuts:
+            self.world.tell("mended", self.nodes[sender].name, to=self.nodes[receiver].name)
+            self.network.mend(sender, receiver)
+            self.cuts.remove((sender, receiver))
+
     def slow(self, sender, kbit):
         self.world.tell("slow", self.nodes[sender].name, kbit=kbit)
         self.network.slow(sender, kbit)
@@ -111,9 +117,7 @@ class Cluster:
     def mend(self):
         """All cuts and weak lines."""
         for sender, receiver in sorted(self.cuts):
-            self.world.tell("mended", self.nodes[sender].name, to=self.nodes[receiver].name)
-            self.network.mend(sender, receiver)
-        self.cuts.clear()
+            self.repair_cut(sender, receiver)
         for sender in sorted(self.weak):
             self.world.tell("mended", self.nodes[sender].name)
             self.network.strengthen(sender)

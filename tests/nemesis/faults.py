@@ -232,11 +232,12 @@ class Faults:
 
     def _until(self, condition, what, poll_s=0.0):
         end = self.world.now() + HEAL_DEADLINE_S * SLOWNESS
-        while not condition():
+        while not (value := condition()):
             if self.world.now() > end:
                 self.world.tell("fault", "run", text=f"waited {HEAL_DEADLINE_S} s in vain for {what}")
                 raise Stuck(what)
             yield from self._pass(poll_s)
+        return value
 
     def _until_ready(self):
         for node in self.cluster.nodes:

@@ -29,6 +29,8 @@ entered before the first byte leaves, what it gets when it has read it.
     copied                                         {took_s} after its start with an empty disk no copy is missing
     join, leave                                    a node comes to the cluster, or is told to go for good
     fault       a packet that the protocol does not allow here, or a client that waited in vain; {text}
+    lasting     {faults} are in place; repeated until their repair
+    outage      the cluster did not serve in time, under these faults or after them; {text}
     drained     everything was answered and quiet, all durable sessions were connected
 
 The tables know nothing of time-outs or sockets, and the checks see nothing else: a history is data.
@@ -40,7 +42,8 @@ import typing
 
 
 # After these a node may have carried out what it did not tell, or not what it was told.
-NODE_FAULTS = frozenset(("kill", "ended", "pause", "term", "cut", "slow", "lossy", "full", "slow disk", "failing", "leave"))
+NODE_FAULTS = frozenset(("kill", "ended", "pause", "term", "cut", "slow", "lossy", "full", "slow disk", "failing", "leave",
+                         "lasting"))
 
 
 class Message(typing.NamedTuple):
@@ -76,7 +79,7 @@ class Event(typing.NamedTuple):
 
 class Violation(typing.NamedTuple):
     kind: str  # lost, duplicated, overtaken, ...
-    promise: str  # G1 to G13
+    promise: str  # G1 to G14
     text: str
     evidence: tuple = ()  # places in the history
 

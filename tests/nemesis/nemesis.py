@@ -19,6 +19,10 @@ or with the one that it has left with; `leave`, a node is told to go for good; `
 up to 400 days (libjumping_clock.so, which lies beside the other library); `slow-disk`, the syncs of one or all are slow or
 hang for a while; `everything`, all of these.
 
+--lasting leaves faults in place around a core of nodes that holds every quorum, and requires service meanwhile (G14,
+lasting.py); --kills counts its rounds. Without --cluster the seed chooses 3 nodes, 5, or two servers and an arbiter.
+--lasting KIND injects only that fault, on one node or in both directions of one link.
+
 --large BYTES makes one message in 50 large, up to that size, and --fan-out N adds N durable subscribers of one topic.
 
 --hook sends every message and will through an intercepting gRPC hook, whose service is killed and paused as well.
@@ -59,6 +63,8 @@ from farewell import say_farewell  # noqa: E402
 from figures import Figures  # noqa: E402
 from hook_faults import HookFaults  # noqa: E402
 from impatient import FireAndLeave, OftenRefused  # noqa: E402
+from lasting import LAYOUTS, LastingFaults  # noqa: E402
+import lasting_plan  # noqa: E402
 import network  # noqa: E402
 from nodes import Node  # noqa: E402
 from support import haproxy  # noqa: E402
@@ -133,7 +139,7 @@ class Run:
         self.options = options
         self.world = World(options.seed, options.rest)
         self.world.large_bytes = options.large
-        self.cluster = None
+        self.cluster = self.lasting = None
         settings, program = {**SETTINGS, **dict(options.set)}, options.upgrade_from or os.environ.get("TERNMQ")
         self.hook = HookFaults(self.world) if options.hook else None
         if self.hook:
@@ -141,8 +147,10 @@ class Run:
         if options.cluster:
             self.world.patience_s = PATIENCE_S * SLOWNESS
             later = faults.LATER if {"join", "leave"} & set(options.fault) else 0
-            self.cluster = Cluster(self.world, options.cluster, settings, program, bool(faults.OF_NETWORK & set(options.fault)),
-                                   self._disk, later)
+            cuttable = bool(options.lasting or faults.OF_NETWORK & set(options.fault))
+            self.cluster = Cluster(self.world, options.cluster, settings, program, cuttable, self._disk, later)
+            if options.arbiter:
+                self.cluster.members[-1].process.settings["node.role"] = "arbiter"
             self.world.nodes = self.cluster.nodes
             for node in self.cluster.nodes[1::2] if options.mixed_with else ():
                 node.process.program = options.mixed_with
@@ -221,6 +229,8 @@ class Run:
                     shutil.move(os.path.join(node.process.folder, name), os.path.join(folder, f"{node.name}.{name}"))
 
     def close(self):
+        if self.lasting:
+            self.lasting.calm()
         if self.hook:
             self.hook.service.cleanup()
         if self.world.front:
@@ -241,6 +251,8 @@ class Run:
         options, world = self.options, self.world
         if options.upgrade_from:
             killer = Upgrade(world, self.cluster, os.path.abspath(broker_program()))
+        elif options.lasting:
+            killer = self.lasting = LastingFaults(world, self.cluster, options)
         elif self.cluster:
             killer = faults.Faults(world, self.cluster, options.fault, options.pace, options.overlap)
         else:
@@ -276,7 +288,7 @@ class Run:
             world.last_news = world.now()
             self._settle(f"{quiet_s} s without news", until=lambda: world.now() - world.last_news > quiet_s * SLOWNESS)
             world.tell("drained", "run")
-            if not check(world.history):
+            if all(one.kind == "outage" for one in check(world.history)):
                 return
             world.history.pop()
         world.tell("drained", "run")
@@ -293,7 +305,7 @@ class Run:
 
     def _turn(self):
         self.world.round()
-        if time.monotonic() - self._shown_at > 5:
+        if not self.lasting and time.monotonic() - self._shown_at > 5:
             self._shown_at = time.monotonic()
             counts = self.world.counts
             print(f"{self.world.now():7.1f} s  kills {self.kills}  sent {counts.get('send', 0)}  acknowledged "
@@ -344,6 +356,11 @@ def arguments():
     parser.add_argument("--disk", default="", help="forgetful, failing, full, or several with commas")
     parser.add_argument("--cluster", type=int, default=0, metavar="NODES", help="run several nodes that are one broker")
     parser.add_argument("--fault", default="kill,leader,pause", help=", ".join(faults.KINDS) + ", several with commas, or everything")
+    parser.add_argument("--lasting", nargs="?", const="random", choices=("random", *lasting_plan.KINDS),
+                        help="leave faults in place and require service, by default with --load 0.03 --rest 0.15")
+    parser.add_argument("--at", choices=("leader", "follower"), help="whether lasting faults hit or spare the directory's leader")
+    parser.add_argument("--hold", type=float, metavar="SECONDS", help="how long they outlast the deadline (default: 15 or 60)")
+    parser.add_argument("--arbiter", action="store_true", help="the last node of --cluster is an arbiter")
     parser.add_argument("--upgrade-from", type=os.path.abspath, metavar="PROGRAM", help="the older ternmq to upgrade")
     parser.add_argument("--mixed-with", type=os.path.abspath, metavar="PROGRAM", help="the ternmq of every second node")
     parser.add_argument("--haproxy", action="store_true", help="all clients of the cluster go through HAProxy")
@@ -353,7 +370,13 @@ def arguments():
     parser.add_argument("--fan-out", type=int, default=0, metavar="N", help="further durable subscribers of one topic")
     parser.add_argument("--rest", type=float, default=0.0, metavar="SECONDS",
                         help="clients act in bursts so far apart, which leaves the machine room for other work")
+    if parser.parse_args().lasting:
+        parser.set_defaults(load=0.03, rest=0.15)
     options = parser.parse_args()
+    if options.seed is None:
+        options.seed = random.SystemRandom().randrange(1 << 32)
+    if options.lasting:
+        _check_lasting(parser, options)
     options.disk = [word for word in options.disk.split(",") if word]
     _check_cluster(parser, options)
     options.library = os.path.abspath(os.environ.get("TERN_FAULTY_DISK", LIBRARY))
@@ -372,13 +395,23 @@ def arguments():
         parser.error("--mixed-with needs an executable program, --cluster, and the fault kill")
     if not options.kills and not options.seconds:
         options.seconds = 10
-    if options.seed is None:
-        options.seed = random.SystemRandom().randrange(1 << 32)
     return options
 
 
 def _needs_faulty_disk(options):
-    return options.disk or faults.OF_DISK & set(options.fault)
+    return options.disk or options.lasting in ("random", "hung-disk") or faults.OF_DISK & set(options.fault)
+
+
+def _check_lasting(parser, options):
+    if not options.cluster:
+        options.cluster, has_arbiter, settings = LAYOUTS[options.seed % len(LAYOUTS)]
+        options.arbiter, options.set = options.arbiter or has_arbiter, settings + options.set
+    if options.cluster < 3 or (options.hold is not None and options.hold <= 5):
+        parser.error("--lasting needs at least 3 nodes, and a --hold above the 5 s that a client waits")
+    if trouble := network.trouble():
+        print(f"[  SKIPPED ] no lasting faults: {trouble}", flush=True)
+        sys.exit(0)
+    print(f"{options.cluster} nodes{', the last an arbiter' if options.arbiter else ''}", *map("=".join, options.set), flush=True)
 
 
 def _check_cluster(parser, options):

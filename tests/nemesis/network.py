@@ -6,6 +6,7 @@ Clients reach a node on the loopback of its namespace, so a node that is cut off
 its clients. A cut loses packets without a word: the sender believes that the receiver has another address.
 """
 
+import contextlib
 import ctypes
 import os
 import shutil
@@ -67,6 +68,7 @@ class Network:
         hub, names = f"{stem}hub", [f"{stem}{number}" for number in range(count)]
         self.hosts = [f"10.99.0.{number + 1}" for number in range(count)]
         self._all, self.places = [hub, *names], []
+        self._throttled = set()  # senders
         _ip("netns", "add", hub)
         _ip("-n", hub, "link", "add", "bridge", "type", "bridge")
         _ip("-n", hub, "link", "set", "bridge", "up")
@@ -97,11 +99,37 @@ class Network:
         _run("ip", "netns", "exec", self.places[sender].name, "iptables", "-A", "OUTPUT", "-o", "eth0", "-m", "statistic",
              "--mode", "random", "--probability", str(share), "-j", "DROP")
 
+    def throttle_link(self, sender, receiver, kbit):
+        """Limits one direction of one link. Packets for other nodes match no class, and pass at once."""
+        tc, flow = ("tc", "-n", self.places[sender].name), f"1:{receiver + 1}"
+        if sender not in self._throttled:
+            _run(*tc, *"qdisc add dev eth0 root handle 1: htb".split())
+            self._throttled.add(sender)
+        for command in (f"class add dev eth0 parent 1: classid {flow} htb rate 10mbit",
+                        f"qdisc add dev eth0 parent {flow} tbf rate {kbit}kbit burst 4kb latency 400ms",
+                        f"filter add dev eth0 parent 1: protocol ip u32 match ip dst {self.hosts[receiver]} flowid {flow}"):
+            _run(*tc, *command.split())
+
+    def reset_link(self, sender, receiver):
+        """Resets pass, or else the same rule in the other direction would discard them."""
+        self._filter_link(sender, receiver, "-p tcp ! --tcp-flags RST RST -j REJECT --reject-with tcp-reset")
+
+    def drop_random_packets(self, sender, receiver, share):
+        self._filter_link(sender, receiver, f"-m statistic --mode random --probability {share} -j DROP")
+
+    def drop_large_packets(self, sender, receiver, mtu):
+        self._filter_link(sender, receiver, f"-m length ! --length 0:{mtu} -j DROP")
+
+    def _filter_link(self, sender, receiver, rule):
+        """Filters at the receiver, because the sender's TCP would be told of a local drop."""
+        _ip("netns", "exec", self.places[receiver].name, "iptables", "-w", "-A", "INPUT", "-s", self.hosts[sender], *rule.split())
+
     def strengthen(self, sender):
-        """Neither slow nor lossy any more."""
+        """Removes a node's rate limits and packet filters."""
+        self._throttled.discard(sender)
         subprocess.run(["tc", "-n", self.places[sender].name, "qdisc", "del", "dev", "eth0", "root"], check=False,
                        capture_output=True)
-        _run("ip", "netns", "exec", self.places[sender].name, "iptables", "-F", "OUTPUT")
+        _run("ip", "netns", "exec", self.places[sender].name, "iptables", "-w", "-F")
 
     def close(self):
         for place in self.places:
@@ -123,4 +151,5 @@ def _sweep():
     for name in os.listdir("/run/netns") if os.path.isdir("/run/netns") else []:
         process = name.removeprefix(_STEM).partition("-")[0]
         if name.startswith(_STEM) and not os.path.exists(f"/proc/{process}"):
-            _ip("netns", "del", name)
+            with contextlib.suppress(subprocess.CalledProcessError):  # Another run may have removed it first.
+                _ip("netns", "del", name)

@@ -47,6 +47,10 @@ class Node:
     def port(self):
         return self.process.port
 
+    @property
+    def is_arbiter(self):
+        return self.process.settings.get("node.role") == "arbiter"
+
     def kill(self, away_s, **info):
         """kill -9; starts again after away_s."""
         self.world.tell("kill", self.name, **info)
@@ -188,7 +192,7 @@ class Node:
             return False
         try:
             with self.place:
-                return self.process.get("/readyz", timeout_s=2)[0] == 200
+                return self.process.get("/healthz" if self.is_arbiter else "/readyz", timeout_s=2)[0] == 200
         except OSError:
             return False
 

@@ -35,6 +35,7 @@ class World:
         self.history = []
         self.nodes = []
         self.front, self.patience_s = None, 0.0
+        self.outage_s = 0.0  # how long a fault may delay a message on a connection that stays open
         self.actors = []
         self.selector = selectors.DefaultSelector()
         self.touched = set()  # links with bytes to write

@@ -1,4 +1,4 @@
-"""A node whose time of day is wrong. It serves as any other; only certificates care, and message expiry after a restart."""
+"""A node whose time of day is wrong. It serves as any other; only certificates and tokens care, and message expiry after a restart."""
 
 import os
 import sys
@@ -9,11 +9,13 @@ import unittest
 TESTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..")
 sys.path[:0] = [TESTS, os.path.join(TESTS, "integration")]
 
+from credentials_test import SECRET, claims, hs256, token  # noqa: E402
 from jumping_clock import JumpingClock  # noqa: E402
 from raw_client import RawClient  # noqa: E402
-from support.broker_process import wait_for  # noqa: E402
+from support.broker_process import BrokerProcess, wait_for  # noqa: E402
 from support.certificates import Authority  # noqa: E402
 from support.cluster import Cluster, are_leaders_spread  # noqa: E402
+from support.relay import Relay  # noqa: E402
 
 WRONG_S = 800 * 86400
 
@@ -41,9 +43,49 @@ class WrongClockTest(unittest.TestCase):
                 node.start_again()
                 wait_for(lambda: any(all(word in line for word in ("node=tern-0", "peer=tern-1", "clocks"))
                                      for line in node.log().splitlines()), "a sentence that names both", 30)
-                self.assertTrue(node.alive())
+                wait_for(lambda: "Cause: the TLS handshake" in node.log(), "the cause of the lost quorum", 30)
+                self.assertNotIn("Start them", node.log() + node.get("/readyz")[1])
                 clock.set(0)
                 node.await_ready(60)
+                for other in nodes[1:]:
+                    other.kill()
+                wait_for(lambda: "Start them" in node.log(), "the advice for nodes that are gone", 30)
+
+    def test_nodes_redial_and_stop_after_their_clocks_were_set_back(self):
+        nodes = Cluster(3, {"cluster.shards": 3})
+        clocks = [clock_of(node) for node in nodes]
+        relays = [self.enterContext(Relay(int(node.settings["cluster.listen"].split(":")[1]))) for node in nodes]
+        seeds = [f"127.0.0.1:{relay.port}" for relay in relays]
+        for node, seed in zip(nodes, seeds):
+            node.settings.update({"cluster.advertise": seed, "cluster.seeds": seeds})
+        with nodes:
+            for clock in clocks:
+                clock.set(-3600)
+            time.sleep(3)  # A timer that is due before gRPC's running wait would end that wait.
+            for is_open in (False, True):
+                for relay in relays:
+                    relay.set_open(is_open)
+                wait_for(lambda: all((node.get("/readyz")[0] == 200) == is_open for node in nodes),
+                         f"readiness to become {is_open}", 30, 0.1)
+            for node in nodes:
+                node.stop()
+
+    def test_a_token_ends_its_connection_by_the_clock_as_it_is_now(self):
+        key = self.enterContext(tempfile.NamedTemporaryFile(buffering=0))
+        key.write(SECRET)
+        node = BrokerProcess({"auth.jwt.key_file": key.name, "auth.jwt.skew": "0", "mqtt.progress_timeout": "0"})
+        clock = clock_of(node)
+        self.enterContext(node)
+        day, hour, moment = (
+            self.enterContext(RawClient(node.port, keepalive=0, username="alice",
+                                        password=token(claims(seconds=seconds), hs256(SECRET), "HS256")))
+            for seconds in (86400, 3600, 5))
+        clock.set(-3600)
+        moment.expect_nothing(6)
+        clock.set(3590)
+        moment.expect_closed(0x87)
+        hour.expect_closed(0x87, deadline_s=20)
+        day.ping()
 
 
 class MessageExpiryTest(unittest.TestCase):

@@ -14,6 +14,9 @@ namespace {
 // A refused lane tries again after this many looks at it.
 constexpr int kLooksAfterRefusal = 16;
 
+// As ChannelOptions::silence_end.
+constexpr std::uint64_t kKeepaliveUs = 2'000'000;
+
 // Between two steps of the net, several threads of a node may use its channel.
 std::recursive_mutex sender_mutex;
 
@@ -39,6 +42,7 @@ class SimulatedWindow : public CreditHome {
 
   std::shared_ptr<const Identity> from;
   LaneWindow window;
+  LaneTotals totals;
   std::weak_ptr<SimulatedLane> lane;
 };
 
@@ -163,7 +167,30 @@ class SimulatedLane : public std::enable_shared_from_this<SimulatedLane> {
     from_ = nullptr;
   }
 
+  // What is under way arrives now.
+  void Hurry() {
+    for (Written& each : written_) each = {each.bytes};
+    Stir();
+  }
+
  private:
+  struct Written {
+    SharedBytes bytes;
+    std::uint64_t due_us = 0;
+    bool is_lost = false;
+  };
+
+  void Delay(Written& written) {
+    const auto found = net_.impaired_.find({from_node_, to_node_});
+    if (found == net_.impaired_.end()) return;
+    auto& path = found->second;
+    path.busy_until_us = std::max(path.busy_until_us, net_.now_us_) +
+                         written.bytes.size() * 1'000'000 / path.bytes_per_s;
+    written.is_lost = written.bytes.size() > path.write_bytes_max;
+    written.due_us = path.busy_until_us + (written.is_lost ? kKeepaliveUs : path.delay_us);
+    net_.arrivals_.emplace(written.due_us, shared_from_this());
+  }
+
   bool Dial() {
     const auto address = from_->addresses.find(to_node_);
     if (address == from_->addresses.end()) return false;
@@ -216,7 +243,8 @@ class SimulatedLane : public std::enable_shared_from_this<SimulatedLane> {
   bool Write() {
     std::vector<SharedBytes> pieces = queue.TakeBatch(totals);
     if (pieces.empty()) return false;
-    written_.push_back(Joined(pieces));
+    written_.push_back({Joined(pieces)});
+    if (!net_.impaired_.empty()) Delay(written_.back());
     if (queue.TakeRoom()) {
       if (Owner* owner = from_->OwnerOf(lane_)) owner->OnRoom(to_->options.self, lane_);
     }
@@ -224,8 +252,12 @@ class SimulatedLane : public std::enable_shared_from_this<SimulatedLane> {
   }
 
   bool Deliver() {
-    if (written_.empty() || to_ == nullptr) return false;
-    const SharedBytes bytes = std::move(written_.front());
+    if (written_.empty() || to_ == nullptr || written_.front().due_us > net_.now_us_) return false;
+    if (written_.front().is_lost) {
+      End();
+      return true;
+    }
+    const SharedBytes bytes = std::move(written_.front().bytes);
     written_.pop_front();
     auto frames = CutFrames(bytes, to_->options.limits.frame_bytes);
     if (!frames || !window_->window.Take(*frames)) {
@@ -240,6 +272,7 @@ class SimulatedLane : public std::enable_shared_from_this<SimulatedLane> {
       for (const Frame& frame : *frames) net_.observer_(from_node_, to_node_, frame);
     }
     Batch batch(window_->from, lane_, *std::move(frames), window_);
+    window_->totals.bytes += batch.Bytes();
     if (Owner* owner = to_->OwnerOf(lane_)) owner->OnFrames(std::move(batch));
     return true;
   }
@@ -267,7 +300,7 @@ class SimulatedLane : public std::enable_shared_from_this<SimulatedLane> {
   const std::string to_node_;
   const Lane lane_;
   std::shared_ptr<SimulatedWindow> window_;
-  std::deque<SharedBytes> written_;
+  std::deque<Written> written_;
   std::deque<peer::Grant> grants_;
   int looks_ = 0;
   bool stirred_ = false;
@@ -381,6 +414,12 @@ ChannelReport SimulatedChannel::Report() const {
                            simulated->queue.Frames(), simulated->queue.Bytes(), simulated->totals});
     }
   }
+  for (const auto& lane : net_.lanes_) {
+    const SimulatedWindow* const held = lane->window().get();
+    if (held == nullptr || !lane->Touches(this) || lane->to_node() != options.self.node) continue;
+    all.lanes.push_back({lane->from_node(), lane->lane(), Direction::kFrom, true,
+                         held->window.HeldFrames(), held->window.HeldBytes(), held->totals});
+  }
   return all;
 }
 
@@ -423,6 +462,25 @@ void SimulatedNet::Cut(const std::string& from, const std::string& to) {
 void SimulatedNet::Heal(const std::string& from, const std::string& to) {
   cut_.erase({from, to});
   StirAll();
+}
+
+void SimulatedNet::Impair(const std::string& from, const std::string& to,
+                          const Impairment& impairment) {
+  impaired_[{from, to}] = {impairment};
+}
+
+void SimulatedNet::Repair(const std::string& from, const std::string& to) {
+  impaired_.erase({from, to});
+  for (const auto& lane : lanes_) {
+    if (lane->from_node() == from && lane->to_node() == to) lane->Hurry();
+  }
+}
+
+void SimulatedNet::SetTime(std::uint64_t now_us) {
+  now_us_ = now_us;
+  while (!arrivals_.empty() && arrivals_.begin()->first <= now_us) {
+    arrivals_.extract(arrivals_.begin()).mapped()->Stir();
+  }
 }
 
 void SimulatedNet::Break(const std::string& from, const std::string& to) {

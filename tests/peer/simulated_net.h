@@ -46,6 +46,16 @@ class SimulatedNet {
     held_.emplace(from, to, kind);
   }
   void Release(const std::string& from, const std::string& to, LaneClass kind);
+  // What a network does to the writes from one node to another. It needs SetTime().
+  struct Impairment {
+    std::uint64_t delay_us = 0;
+    std::uint64_t bytes_per_s = UINT64_MAX;  // of all lanes together
+    // A larger write never arrives, and its stream ends 2 s later. With 0, no stream begins either.
+    std::size_t write_bytes_max = SIZE_MAX;
+  };
+  void Impair(const std::string& from, const std::string& to, const Impairment& impairment);
+  void Repair(const std::string& from, const std::string& to);
+  void SetTime(std::uint64_t now_us);
   // Sees each frame before its receiver does and may change it. No real lane does that.
   using Tamper = std::function<void(const Identity& from, Lane lane, Frame& frame)>;
   void SetTamper(Tamper tamper) { tamper_ = std::move(tamper); }
@@ -58,8 +68,14 @@ class SimulatedNet {
   friend class SimulatedChannel;
   friend class SimulatedLane;
 
+  struct ImpairedPath : Impairment {
+    std::uint64_t busy_until_us = 0;
+  };
+
   [[nodiscard]] bool IsCut(const std::string& from, const std::string& to) const {
-    return cut_.contains({from, to});
+    const auto path = impaired_.find({from, to});
+    return cut_.contains({from, to}) ||
+           (path != impaired_.end() && path->second.write_bytes_max == 0);
   }
   void StirAll();
 
@@ -70,6 +86,9 @@ class SimulatedNet {
   std::set<std::pair<std::string, std::string>> cut_;
   std::set<std::string> paused_;
   std::set<std::tuple<std::string, std::string, LaneClass>> held_;
+  std::map<std::pair<std::string, std::string>, ImpairedPath> impaired_;
+  std::multimap<std::uint64_t, std::shared_ptr<SimulatedLane>> arrivals_;  // of delayed writes
+  std::uint64_t now_us_ = 0;
   Tamper tamper_;
   Observer observer_;
 };

@@ -182,6 +182,23 @@ TEST(Limits, ProgressTimeoutEndsAClientThatAcknowledgesNothing) {
   EXPECT_EQ(rig.counters().progress_timeouts.Value(), 1u);
 }
 
+TEST(Limits, APublisherThatTheStoreKeptWaitingIsServedAfterReconnecting) {
+  Rig rig({.settings = {}});
+  Peer& publisher = rig.Connect("p", Version::k5, false, 100);
+  rig.HoldStore();
+  publisher.Publish("t", "first", QoS::k1, true);
+  rig.Pass(seconds(9));
+  EXPECT_FALSE(publisher.closed());
+  rig.Pass(seconds(2));
+  EXPECT_EQ(publisher.TakeDisconnect(), Reason::kServerBusy);
+  rig.GoOn();
+  Peer& again = rig.Connect("p", Version::k5, false, 100);
+  again.Publish("t", "second", QoS::k1, true);
+  const auto ack = again.TakeAck();
+  ASSERT_TRUE(ack.has_value());
+  EXPECT_FALSE(mqtt::IsError(ack->reason));
+}
+
 TEST(Limits, RetainedQos0PausesItsPublisherWhileTheStoreLags_G9) {
   admission::PressureGauge pressure;
   Rig rig({.settings = {}, .pressure = &pressure, .publish_bytes_max = 5000});

@@ -321,7 +321,7 @@ TEST_F(Tables, ABackupOpensLikeAnyOther) {
 }
 
 TEST_F(Tables, StopEarlyWhenTheDeviceIsNearlyFull) {
-  std::uint64_t available = 1000;
+  std::uint64_t available = 1U << 20U;
   options_.free_bytes_min = 100;
   options_.free_bytes = [&available] { return available; };
   Open();
@@ -335,7 +335,10 @@ TEST_F(Tables, StopEarlyWhenTheDeviceIsNearlyFull) {
   EXPECT_EQ(engine_->Flush().kind(), Kind::kFull);
   EXPECT_EQ(engine_->Shards().at(kShard).applied_index, 1u);
   EXPECT_EQ(All(kShard, Table::kQueues).size(), 5u);
-  available = 1000;
+  available = 1U << 20U;
+  Batch large = engine_->NewBatch(kShard);
+  large.Put(Table::kRetained, "t", std::string(available, 'x'));
+  EXPECT_EQ(engine_->Commit(std::move(large)).kind(), Kind::kFull) << "it could not be flushed";
   Fill(kShard, 5, 10, 2);
   EXPECT_TRUE(engine_->Flush().ok());
 }

@@ -1,10 +1,11 @@
-// The disk space of trimmed and deleted stream blocks.
+// The disk space of trimmed and deleted stream blocks, and of other deleted rows.
 #include <gtest/gtest.h>
 #include <stdlib.h>
 
 #include <filesystem>
 #include <fstream>
 #include <random>
+#include <thread>
 
 #include "storage/table/engine.h"
 
@@ -120,6 +121,39 @@ TEST_F(Reclaim, ADeletedPartitionFreesItsSpaceWithoutFurtherWrites) {
   EXPECT_LE(engine_->GetFileBytes(), 10 * kBlockBytes);
   Open();
   ExpectBlocks(0);
+}
+
+TEST_F(Reclaim, CompactDeletionsFreesOtherRowsAlsoAfterARestart) {
+  constexpr std::uint64_t kRows = 200;
+  const auto write = [this](std::uint64_t first, bool deletes) {
+    Batch batch = engine_->NewBatch(kOwner);
+    for (std::uint64_t row = first; row < kRows; row += 2) {
+      if (deletes) {
+        batch.Delete(Table::kQueues, NumberKey(row));
+      } else {
+        batch.Put(Table::kQueues, NumberKey(row), block_);
+      }
+    }
+    batch.SetState({++end_, 1, {}});
+    ASSERT_TRUE(engine_->Commit(std::move(batch)).ok());
+    ASSERT_TRUE(engine_->Flush().ok());
+  };
+  write(0, /*deletes=*/false);
+  write(1, /*deletes=*/false);
+  // The rows are in level 0 the first time, and below it the second time.
+  for (const std::uint64_t halves_left : {1U, 0U}) {
+    write(halves_left, /*deletes=*/true);
+    Open();
+    const std::uint64_t bytes_max = (halves_left * kRows / 2 + 2) * kBlockBytes;
+    EXPECT_GT(engine_->GetCompactionSpace().bytes, bytes_max);
+    for (int i = 0; i < 3000 && engine_->GetCompactionSpace().bytes > bytes_max; ++i) {
+      engine_->CompactDeletions();
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    }
+    EXPECT_LE(engine_->GetFileBytes(), bytes_max);
+    std::string value;
+    EXPECT_EQ(engine_->Get(kOwner, Table::kQueues, NumberKey(0), value).ok(), halves_left == 1);
+  }
 }
 
 TEST_F(Reclaim, AnExportKeepsBlocksThatAreDeletedMeanwhile) {

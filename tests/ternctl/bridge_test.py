@@ -109,7 +109,7 @@ class BridgeTest(OwnBrokerTest):
             config = json.load(file)
         with open(broker.config_path, "w", encoding="utf-8") as file:
             json.dump({**config, "bridges": bridges}, file)
-        self.ctl(broker, "config", "reload")
+        return self.ctl(broker, "config", "reload")
 
     def bridge_metrics(self, broker):
         return {name for name, _, _ in broker.metrics() if name.startswith("ternmq_bridge_")}
@@ -334,7 +334,8 @@ class ThreeNodes(BridgeTest):
 
             runner = named.pop(self.await_bridge(nodes[0], "a running node", lambda bridge: bridge["node"])["node"])
             (first_name, first), (second_name, second) = named.items()
-            self.reconfigure(first, [{**definition, "keepalive": "7s"}])
+            self.assertRegex(self.reconfigure(first, [{**definition, "keepalive": "7s"}]), r"7s +waiting\nbridge up is waiting: ")
+            wait_for(lambda: "waiting" not in self.reconfigure(second, [definition]), "the running definition")
             self.await_bridge(second, "the difference", lambda bridge: bridge["differs_on"] == [first_name])
             self.assertEqual(first.metric("ternmq_bridge_definition_differs"), 1)
 
@@ -342,7 +343,7 @@ class ThreeNodes(BridgeTest):
             self.await_bridge(first, "a takeover", lambda bridge: bridge["node"] in named)
             wait_for(lambda: not ask(first, "GET", "/bridges")[1]["missing"], "the node to be declared down")
             self.assertRegex(self.ctl(first, "bridge", "list"), r"\nup +\w+ +tern-\d +mqtt://\S+ +2 ")
-            self.reconfigure(first, [])
+            self.assertIn(f"still in the configuration of {second_name}", self.reconfigure(first, []))
             self.assertIn(f"configured on {second_name};", self.ctl(first, "bridge", "delete", "up", code=1))
             self.reconfigure(second, [])
             self.await_stopped(first)

@@ -16,17 +16,22 @@ Answer Reload(const AdminPort& port, Output output) {
     return answer;
   }
   const Json& changes = reloaded.at("changes");
-  if (changes.empty()) {
-    if (answer.exit_code == 0) answer.output = "reloaded; no setting has changed\n";
-    return answer;
-  }
   TextTable table({"KEY", "BEFORE", "AFTER", "IN_FORCE"});
   for (const Json& change : changes) {
-    const bool waits = change.value("needs_restart", false);
-    table.Add({change.value("key", ""), change.value("before", ""), change.value("after", ""),
-               waits ? "after a restart" : "yes"});
+    // Nodes before 0.9 send neither `state` nor `waiting`.
+    std::string state = change.value("state", "in_force");
+    if (state == "in_force") state = "yes";
+    if (change.value("needs_restart", false)) state = "after a restart";
+    table.Add(
+        {change.value("key", ""), change.value("before", ""), change.value("after", ""), state});
   }
-  answer.output = table.Take();
+  if (!changes.empty()) answer.output = table.Take();
+  for (const Json& waiting : reloaded.value("waiting", Json::array())) {
+    answer.output += Printable(waiting.get<std::string>()) + "\n";
+  }
+  if (answer.output.empty() && answer.exit_code == 0) {
+    answer.output = "reloaded; no setting has changed\n";
+  }
   return answer;
 }
 

@@ -74,6 +74,7 @@ class NodeCalls {
     return reactors_.front()->settings().max_packet_size;
   }
   [[nodiscard]] bool disk_full() const { return disk_.full(); }
+  [[nodiscard]] const admission::DiskGauge& disk() const { return disk_; }
   [[nodiscard]] std::shared_ptr<const auth::Accounts> GetAccounts() const {
     return accounts_.Get();
   }

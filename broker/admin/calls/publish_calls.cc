@@ -127,7 +127,7 @@ Outcome Publish(NodeCalls& node, const v1::PublishRequest& request, v1::PublishR
   if (node.settings().ExceedsPayloadLimit(payload.size())) {
     return {Kind::kTooLarge, "the payload is larger than mqtt.max_payload_size"};
   }
-  if (request.qos() != 0 && node.disk_full()) {
+  if (request.qos() != 0 && node.disk().Rejects(payload.size(), view.retain)) {
     return {Kind::kUnavailable, "cannot store the message: the disk is full"};
   }
   if (Outcome charged = ChargeTenant(node, view, !request.tenant().empty()); !charged.done()) {

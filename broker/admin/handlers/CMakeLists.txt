@@ -12,8 +12,10 @@ tern_library(tern_admin_handlers
     quorum_watch.cc
     shard_calls.cc
     status_calls.cc
+    store_watch.cc
     topic_metrics.cc
     topic_metrics_calls.cc
+    waiting_bridges.cc
   DEPS tern_base tern_accounts tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes
        tern_admin_overview tern_admission tern_bridge tern_config tern_hook tern_membership tern_net tern_peer
        tern_session tern_store_loop tern_admin_streams tern_admin_sinks tern_sink

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "broker/admin/api/call_table.h"
 #include "broker/config/load.h"
+#include "broker/config/unapplied.h"
 
 namespace tern::admin {
 
@@ -16,7 +18,8 @@ class ConfigSource {
  public:
   struct Reloaded {
     std::vector<config::Change> changes;
-    std::vector<std::string> problems;
+    std::vector<std::string> problems;  // everything that was refused
+    std::vector<config::UnappliedEntry> unapplied = {};
   };
 
   virtual ~ConfigSource() = default;
@@ -28,6 +31,8 @@ class ConfigSource {
 
 // The table has the admin service. `configuration` outlives it; null: the process has none that
 // could be shown.
-void AddConfigCalls(ConfigSource* configuration, CallTable& table);
+void AddConfigCalls(ConfigSource* configuration,
+                    const std::function<std::vector<config::UnappliedEntry>()>& list_unapplied,
+                    CallTable& table);
 
 }  // namespace tern::admin

@@ -19,7 +19,9 @@ const char* DescribeHookState(const hook::Status& status, bool called) {
   if (status.breaker_open) return "unavailable";
   const std::chrono::system_clock::time_point failed_at(
       std::chrono::milliseconds(status.last_failure_unix_ms));
-  if (std::chrono::system_clock::now() - failed_at < std::chrono::minutes(1)) return "failing";
+  // The failure lies ahead if the clock was set back.
+  const auto age = std::chrono::abs(std::chrono::system_clock::now() - failed_at);
+  if (age < std::chrono::minutes(1)) return "failing";
   return called ? "ok" : "idle";
 }
 

@@ -64,7 +64,7 @@ void OverviewService::Poll() {
   Overview overview;
   const bool is_sampled = reporter_.HasLease() && CollectOverview(kSamplePatience, overview).done();
   if (is_sampled) {
-    problems_.CheckSample(overview);
+    problems_.CheckSample(overview, nodes_, kSamplePatience);
   } else {
     problems_.CheckLocalView();
     overview.Clear();

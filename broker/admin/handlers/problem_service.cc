@@ -10,6 +10,25 @@ namespace tern::admin {
 
 namespace v1 = ternmq::admin::v1;
 
+namespace {
+
+// A node that was declared down but still runs may be the only one that knows why.
+ProblemDetector::Excluded AskExcludedNodes(const v1::GetOverviewResponse& overview,
+                                           const std::vector<std::string>& reachable, Nodes& nodes,
+                                           std::chrono::seconds patience) {
+  std::vector<Nodes::Errand<v1::ListProblemsRequest, v1::ListProblemsResponse>> calls;
+  for (const v1::OverviewNode& row : overview.nodes()) {
+    if (row.state() != "down" && row.state() != "joining") continue;
+    if (std::ranges::count(reachable, row.node()) != 0) calls.push_back({row.node(), {}});
+  }
+  nodes.Run("ListProblems", calls, patience);
+  ProblemDetector::Excluded excluded;
+  for (auto& call : calls) excluded[call.node] = std::move(call.answer);
+  return excluded;
+}
+
+}  // namespace
+
 void ProblemService::AddCall(CallTable& table) const {
   table.Describe(*Response::descriptor()->file());
   table.Add<v1::ListProblemsRequest, Response>("ListProblems", [this](const auto&, auto& response) {
@@ -20,14 +39,19 @@ void ProblemService::AddCall(CallTable& table) const {
   });
 }
 
-void ProblemService::CheckSample(const v1::GetOverviewResponse& overview) {
+void ProblemService::CheckSample(const v1::GetOverviewResponse& overview, Nodes* nodes,
+                                 std::chrono::seconds patience) {
+  ProblemDetector::Excluded excluded;
+  if (nodes != nullptr) {
+    excluded = AskExcludedNodes(overview, quorum_->GetStatus().reachable, *nodes, patience);
+  }
   Response header;
   for (const v1::OverviewNode& row : overview.nodes()) {
     if (row.state() == "down" || row.has_report()) continue;
     AddMissing(row.node(),
                {Outcome::Kind::kUnavailable, "the node is starting or does not respond"}, header);
   }
-  RecordCheck(detector_.CheckCluster(overview, reporter_.CountUnderReplicatedShards()),
+  RecordCheck(detector_.CheckCluster(overview, reporter_.CountUnderReplicatedShards(), excluded),
               std::move(header));
 }
 

@@ -24,7 +24,9 @@ class ProblemService {
 
   void AddCall(CallTable& table) const;
 
-  void CheckSample(const ternmq::admin::v1::GetOverviewResponse& overview);
+  // `nodes` is null on a standalone node.
+  void CheckSample(const ternmq::admin::v1::GetOverviewResponse& overview, Nodes* nodes,
+                   std::chrono::seconds patience);
   // In place of a sample that could not be taken.
   void CheckLocalView();
   // Does nothing unless this node has started or been cut off since the last copy.

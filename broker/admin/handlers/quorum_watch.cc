@@ -16,9 +16,10 @@ constexpr auto kQuorumPollInterval = std::chrono::milliseconds(250);
 constexpr auto kQuorumLogDelay = std::chrono::seconds(2);
 constexpr auto kQuorumReminderInterval = std::chrono::minutes(1);
 
+// A node cannot tell dead peers from a partition, in which a recovery would split the cluster.
 constexpr char kQuorumAdvice[] =
-    ". Start them or repair the network. If they are gone for good, recover with "
-    "ternmq --force-new-cluster (recovery.md in the manual)";
+    ". Start them or repair the network. They may still be serving clients, so check them first "
+    "(runbooks.md#ternmqquorumlost in the manual)";
 
 std::string JoinNodeNames(const std::vector<std::string>& names) {
   std::string text;
@@ -51,8 +52,9 @@ QuorumWatch::Members QuorumWatch::ReadMembers() const {
   Members members;
   for (const auto& [id, node] : directory.nodes().all()) {
     if (node.Gone() || id == member.self()) continue;
-    members.peers.push_back(
-        {node.name, node.address, node.life == directory::Node::Life::kUp, node.Alive()});
+    members.peers.push_back({node.name, node.address, node.life == directory::Node::Life::kUp,
+                             node.Alive(),
+                             member.view().connectivity.bad_links[directory::PlaceOf(id)]});
   }
   if (!directory.founded()) {
     for (const life::Founder& founder : cluster_.record.founders) {
@@ -168,7 +170,6 @@ QuorumStatus QuorumWatch::GetStatus() const {
     status.problem = "quorum is lost";
     if (!status.lost) status.problem += " for shard " + std::to_string(group - 1);
     status.problem += ": " + missing;
-    // The others are not gone then, and a recovery here would split the cluster.
     status.problem += has_lease || rejection.empty() ? kQuorumAdvice : ". Cause: " + rejection;
     break;
   }
@@ -176,11 +177,29 @@ QuorumStatus QuorumWatch::GetStatus() const {
   return status;
 }
 
+std::vector<std::string> QuorumWatch::ListBrokenLinks() const {
+  const std::vector<peer::LaneReport> lanes = cluster_.channel.Report().lanes;
+  const std::vector<std::string> unreachable = GetStatus().unreachable;
+  std::vector<std::string> broken;
+  const std::scoped_lock lock(mutex_);
+  for (const Members::Peer& other : members_.peers) {
+    const auto is_down = [&](const peer::LaneReport& lane) {
+      return !lane.up && lane.node == other.name;
+    };
+    if (other.has_bad_link || std::ranges::count(unreachable, other.name) != 0 ||
+        std::ranges::any_of(lanes, is_down))
+      broken.push_back(other.name);
+  }
+  return broken;
+}
+
 std::string QuorumWatch::ExplainMissingLease() const {
   const QuorumStatus status = GetStatus();
   if (status.lost) return status.problem;
   std::string text = "an election or this node's registration is pending";
-  if (!status.unreachable.empty()) text += "; unreachable: " + JoinNodeNames(status.unreachable);
+  if (const std::vector<std::string> broken = ListBrokenLinks(); !broken.empty()) {
+    text += "; no working link to: " + JoinNodeNames(broken);
+  }
   const std::scoped_lock lock(mutex_);
   if (!rejection_.empty()) return text + ". The last refusal: " + rejection_;
   return text + ". If this persists, see the node's log";
@@ -205,6 +224,9 @@ void QuorumWatch::AddMetrics(Metrics& metrics) const {
   metrics.AddGauge("ternmq_quorum_lost",
                    "1 if this node reaches too few voters of the cluster directory or of a shard.",
                    {}, [lost = !status.problem.empty()] { return lost ? 1.0 : 0.0; });
+  metrics.AddGauge("ternmq_links_broken",
+                   "Peers to which this node's link is cut, slow, flapping or loses large packets.",
+                   {}, [count = ListBrokenLinks().size()] { return static_cast<double>(count); });
   for (const bool reachable : {true, false}) {
     for (const std::string& name : reachable ? status.reachable : status.unreachable) {
       metrics.AddGauge("ternmq_peer_reachable", "1 if this node has a link to that cluster member.",

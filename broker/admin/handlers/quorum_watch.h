@@ -39,6 +39,8 @@ class QuorumWatch {
   void Poll(const std::string& rejection);
 
   [[nodiscard]] QuorumStatus GetStatus() const;
+  // The members with which a lane is down, or whose link the probes have found bad.
+  [[nodiscard]] std::vector<std::string> ListBrokenLinks() const;
   // For a node without a serving lease.
   [[nodiscard]] std::string ExplainMissingLease() const;
 
@@ -57,6 +59,7 @@ class QuorumWatch {
       std::string address;
       bool up = false;
       bool alive = false;
+      bool has_bad_link = false;
     };
     std::vector<Peer> peers;
     // Names of the voters of the directory, then of each shard that has replicas of its own.

@@ -121,7 +121,10 @@ void Merge(std::vector<Row>& rows, std::int64_t until_us, std::uint32_t limit,
       if (row.empty() && row.events.size() == static_cast<int>(kEventsAtOnce)) return;
       if (!row.empty() && (first == nullptr || row.NextUs() < first->NextUs())) first = &row;
     }
-    if (first == nullptr || first->NextUs() > until_us) return;
+    if (first == nullptr) return;
+    // An event that lies further ahead has its time from a clock that is wrong or was set back.
+    constexpr std::int64_t kHoldUsMax = 10'000'000;
+    if (first->NextUs() > until_us && first->NextUs() - until_us < kHoldUsMax) return;
     first->at_us = first->NextUs();
     answer.add_events()->Swap(first->events.Mutable(first->taken++));
   }

@@ -1,6 +1,6 @@
 #include "broker/admin/overview/node_problems.h"
 
-#include <google/protobuf/util/time_util.h>
+#include <algorithm>
 #include <utility>
 
 #include "broker/admin/overview/problem_kinds.h"
@@ -10,9 +10,6 @@ namespace {
 
 namespace v1 = ternmq::admin::v1;
 
-constexpr std::int64_t kDaySeconds = 86'400;
-constexpr std::int64_t kCertificateWarningSeconds = 14 * kDaySeconds;
-constexpr std::int64_t kCertificateCriticalSeconds = 2 * kDaySeconds;
 constexpr double kMemoryHighRatio = 0.8;
 constexpr double kMemoryFullRatio = 0.95;
 constexpr double kBridgeQueueFullRatio = 0.8;
@@ -34,6 +31,10 @@ void CheckResources(const NodeFacts& facts, v1::NodeFindings& findings) {
   if (facts.is_disk_full) {
     add(problem::kDiskFull, " has a full disk, and rejects QoS 1 and 2 publishes");
   }
+  if (!facts.stream_excess.empty()) {
+    *findings.add_items() =
+        MakeProblem(problem::kStreamsExceedDisk, facts.node, facts.stream_excess, facts.node);
+  }
   if (facts.is_auth_breaker_open) {
     add(problem::kAuthUnavailable,
         " cannot reach auth.http.url, and refuses the logins that need it");
@@ -45,25 +46,46 @@ void CheckResources(const NodeFacts& facts, v1::NodeFindings& findings) {
   }
 }
 
-void CheckCertificates(const NodeFacts& facts, v1::NodeFindings& findings) {
-  using google::protobuf::util::TimeUtil;
-  for (const NodeFacts::Certificate& certificate : facts.certificates) {
-    const std::string place = certificate.listener + " on node " + facts.node;
-    if (certificate.has_invalid_files) {
-      *findings.add_items() = MakeProblem(
-          problem::kTlsFilesInvalid, certificate.listener,
-          "the new TLS files of " + place + " are invalid; the previous ones stay in use",
-          facts.node);
+// One problem for each node that owes responses.
+void CheckWaits(const NodeFacts& facts, v1::NodeFindings& findings) {
+  constexpr std::size_t kNamedMax = 3;
+  std::map<std::string, std::vector<NodeFacts::Wait>> by_node;
+  for (const NodeFacts::Wait& wait : facts.waits) {
+    if (wait.is_stuck()) by_node[wait.peer.empty() ? facts.node : wait.peer].push_back(wait);
+  }
+  for (const auto& [node, waits] : by_node) {
+    std::string text = "node " + facts.node + " has waited";
+    for (std::size_t i = 0; i < waits.size() && i < kNamedMax; ++i) {
+      text += (i == 0 ? " " : "; ") + std::to_string(static_cast<std::int64_t>(waits[i].age_s));
+      text += " s for " + waits[i].target;
     }
-    const std::int64_t left_s = certificate.not_after_s - facts.now_s;
-    if (certificate.not_after_s == 0 || left_s >= kCertificateWarningSeconds) continue;
+    if (waits.size() > kNamedMax)
+      text += "; and for " + std::to_string(waits.size() - kNamedMax) + " more";
+    *findings.add_items() = MakeProblem(problem::kStoreStuck, node, text, facts.node);
+  }
+}
+
+void CheckCertificates(const NodeFacts& facts, v1::NodeFindings& findings) {
+  for (const std::string& listener : facts.invalid_tls_listeners) {
     *findings.add_items() =
-        MakeProblem(left_s < kCertificateCriticalSeconds ? problem::kCertificateExpiresNow
-                                                         : problem::kCertificateExpires,
-                    certificate.listener,
-                    "the certificate of " + place + (left_s < 0 ? " expired at " : " expires at ") +
-                        TimeUtil::ToString(TimeUtil::SecondsToTimestamp(certificate.not_after_s)),
+        MakeProblem(problem::kTlsFilesInvalid, listener,
+                    "the new TLS files of " + listener + " on node " + facts.node +
+                        " are invalid; the previous ones stay in use",
                     facts.node);
+  }
+  // The list has one item of a kind for each subject.
+  std::map<std::pair<std::string, std::string>, NodeFacts::Expiry> by_subject;
+  for (const NodeFacts::Expiry& each : facts.expiring) {
+    NodeFacts::Expiry& all = by_subject[{each.subject_type, each.subject}];
+    all.text += (all.text.empty() ? "" : "; ") + each.text;
+    all.is_critical |= each.is_critical;
+  }
+  for (const auto& [subject, all] : by_subject) {
+    ProblemKind kind =
+        all.is_critical ? problem::kCertificateExpiresNow : problem::kCertificateExpires;
+    kind.subject_type = subject.first;
+    *findings.add_items() =
+        MakeProblem(kind, subject.second, "on node " + facts.node + ", " + all.text, facts.node);
   }
 }
 
@@ -132,6 +154,7 @@ void CounterProblems::Check(const NodeFacts& facts, v1::NodeFindings& findings) 
   const auto has_grown = [&](const std::string& name, std::uint64_t count) {
     Seen seen = before[name];
     if (count > std::exchange(seen.count, count)) seen.until_s = facts.now_s + kListedSeconds;
+    seen.until_s = std::min(seen.until_s, facts.now_s + kListedSeconds);  // after a step back
     seen_[name] = seen;
     return facts.now_s < seen.until_s;
   };
@@ -170,7 +193,10 @@ void CounterProblems::Check(const NodeFacts& facts, v1::NodeFindings& findings) 
 
 v1::NodeFindings FindNodeProblems(const NodeFacts& facts) {
   v1::NodeFindings findings;
+  for (const std::string& node : facts.reachable) findings.add_reachable(node);
+  for (const std::string& node : facts.broken_links) findings.add_broken_links(node);
   CheckResources(facts, findings);
+  CheckWaits(facts, findings);
   CheckCertificates(facts, findings);
   CheckHooks(facts, findings);
   CheckBridges(facts, findings);

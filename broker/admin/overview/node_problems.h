@@ -13,10 +13,21 @@
 namespace tern::admin {
 
 struct NodeFacts {
-  struct Certificate {
-    std::string listener;
-    std::int64_t not_after_s = 0;  // 0: the listener has only pre-shared keys
-    bool has_invalid_files = false;
+  // The oldest unanswered request to a shard, a shard thread or a peer.
+  struct Wait {
+    // A failover takes less.
+    [[nodiscard]] bool is_stuck() const { return age_s > 10; }
+
+    double age_s = 0;
+    std::string peer;    // that owes the response; empty: this node
+    std::string target;  // "shard 3, led by node b"
+  };
+  // A certificate or CRL that is due for renewal.
+  struct Expiry {
+    std::string subject_type;
+    std::string subject;
+    std::string text;
+    bool is_critical = false;
   };
   struct BridgeQueue {
     std::string bridge;
@@ -26,9 +37,14 @@ struct NodeFacts {
   std::string node;
   std::int64_t now_s = 0;  // since the Unix epoch
   bool is_disk_full = false;
+  std::string stream_excess;  // why the streams do not fit the disk; empty if they do
   std::uint64_t memory_bytes = 0;
   std::uint64_t memory_budget_bytes = 0;
-  std::vector<Certificate> certificates;
+  std::vector<Wait> waits;             // the longest first
+  std::vector<std::string> reachable;  // see NodeFindings
+  std::vector<std::string> broken_links;
+  std::vector<Expiry> expiring;
+  std::vector<std::string> invalid_tls_listeners;
   std::vector<ternmq::admin::v1::Hook> hooks;
   std::vector<ternmq::admin::v1::Bridge> bridges;
   std::vector<BridgeQueue> bridge_queues;  // in the shards that the node leads

@@ -35,6 +35,51 @@ v1::ProblemItem DescribeCutOffNode(const std::string& node) {
                      "node " + node + " has no serving lease, and serves no clients");
 }
 
+// Both ends describe it alike.
+v1::ProblemItem DescribeBrokenLink(const std::string& one, const std::string& other) {
+  const auto [first, second] = std::minmax(one, other);
+  return MakeProblem(problem::kLinkBroken, first + "," + second,
+                     "nodes " + first + " and " + second + " have no working link to each other");
+}
+
+// A node that nobody reaches is down, and its links are not listed.
+void CheckLinks(const v1::GetOverviewResponse& overview, const ProblemDetector::Excluded& excluded,
+                ProblemCheck& check) {
+  std::set<std::string> running;
+  for (const v1::OverviewNode& row : overview.nodes()) {
+    if (row.has_report()) running.insert(row.node());
+    const auto& reachable = row.report().findings().reachable();
+    running.insert(reachable.begin(), reachable.end());
+  }
+  for (const v1::OverviewNode& row : overview.nodes()) {
+    const auto& broken = row.report().findings().broken_links();
+    const auto own = excluded.find(row.node());
+    for (const std::string& peer : running) {
+      const v1::ProblemItem link = DescribeBrokenLink(row.node(), peer);
+      const auto is_link = [&link](const v1::ProblemItem& item) {
+        return item.kind() == link.kind() && item.subject() == link.subject();
+      };
+      const bool is_listed =
+          own != excluded.end() &&
+          std::any_of(own->second.problems().begin(), own->second.problems().end(), is_link);
+      if (!is_listed && std::find(broken.begin(), broken.end(), peer) == broken.end()) continue;
+      check.findings.push_back({link, is_listed ? 0 : ProblemDetector::kTransientSeconds});
+    }
+  }
+}
+
+void AddExcludedWaits(const ProblemDetector::Excluded& excluded, ProblemCheck& check) {
+  for (const auto& [node, list] : excluded) {
+    for (const v1::ProblemItem& item : list.problems()) {
+      // Its waits for other nodes are only a result of its exclusion.
+      if (item.kind() == problem::kStoreStuck.name && item.node() == node &&
+          item.subject() == node) {
+        check.findings.push_back({item});
+      }
+    }
+  }
+}
+
 void CheckMember(const v1::OverviewNode& row, const std::string& observer, bool was_running,
                  ProblemCheck& check) {
   const std::string& node = row.node();
@@ -47,7 +92,7 @@ void CheckMember(const v1::OverviewNode& row, const std::string& observer, bool 
          start_grace_s});
   } else if (row.state() == "joining") {
     check.findings.push_back(
-        {MakeProblem(problem::kNodeDown, node, "node " + node + " is still starting"),
+        {MakeProblem(problem::kNodeDown, node, "node " + node + " is still starting or rejoining"),
          ProblemDetector::kStartSeconds});
   } else if (!row.has_report()) {
     check.findings.push_back({DescribeUnreachableNode(node, observer),
@@ -73,8 +118,11 @@ void CheckService(const v1::GetOverviewResponse& overview, ProblemCheck& check) 
 }  // namespace
 
 ProblemCheck ProblemDetector::CheckCluster(const v1::GetOverviewResponse& overview,
-                                           std::uint64_t under_replicated_shards) {
+                                           std::uint64_t under_replicated_shards,
+                                           const Excluded& excluded) {
   ProblemCheck check;
+  CheckLinks(overview, excluded, check);
+  AddExcludedWaits(excluded, check);
   const std::set<std::string> was_running = std::exchange(seen_running_, {});
   const std::map<std::string, double> uptimes_before = std::exchange(uptimes_, {});
   down_.clear();
@@ -119,6 +167,7 @@ ProblemCheck ProblemDetector::CheckCluster(const v1::GetOverviewResponse& overvi
                   [](const auto& row) { return row.state() != "down" && !row.has_report(); });
   check.is_unchecked = [silent = std::move(silent), knows_leaders,
                         has_silent_owner](const v1::ProblemItem& item) {
+    if (item.kind() == problem::kStoreStuck.name) return false;
     // A bridge, a stream, a queue or a sink may be the silent node's.
     const bool may_be_theirs = item.subject_type() == "bridge" || item.subject_type() == "client" ||
                                item.subject_type() == "stream" || item.subject_type() == "queue" ||
@@ -141,9 +190,16 @@ ProblemCheck ProblemDetector::CheckLocalView(const LocalView& view) const {
   } else if (!view.has_lease) {
     check.findings.push_back({DescribeCutOffNode(view.node), kTransientSeconds});
   }
+  for (const std::string& node : view.findings.broken_links()) {
+    const bool is_listed = std::ranges::count(view.unreachable, node) != 0 &&
+                           (down_.contains(node) || !view.lost_quorum.empty());
+    if (!is_listed)
+      check.findings.push_back({DescribeBrokenLink(view.node, node), kTransientSeconds});
+  }
   check.is_unchecked = [node = view.node](const v1::ProblemItem& item) {
     return item.node() != node && item.kind() != problem::kQuorumLost.name &&
            item.kind() != problem::kNodeUnreachable.name &&
+           item.kind() != problem::kLinkBroken.name && item.kind() != problem::kStoreStuck.name &&
            item.kind() != problem::kNodeCutOff.name;
   };
   return check;

@@ -24,8 +24,11 @@ class ProblemDetector {
   // For a change that reaches the nodes one by one, as in TernmqBridgeDefinitionsDiffer.
   static constexpr std::int64_t kRolloutSeconds = 900;
 
+  // The own lists of nodes that respond although they are not up, by node.
+  using Excluded = std::map<std::string, ternmq::admin::v1::ListProblemsResponse>;
   [[nodiscard]] ProblemCheck CheckCluster(const ternmq::admin::v1::GetOverviewResponse& overview,
-                                          std::uint64_t under_replicated_shards);
+                                          std::uint64_t under_replicated_shards,
+                                          const Excluded& excluded = {});
 
   // All that a node knows which cannot take a sample.
   struct LocalView {

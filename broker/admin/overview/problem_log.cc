@@ -12,7 +12,8 @@ namespace v1 = ternmq::admin::v1;
 
 // Current before resolved. Among the current, likely causes come before their effects.
 auto RankProblem(const v1::ProblemItem& item) {
-  const bool is_about_nodes = item.subject_type() == "cluster" || item.subject_type() == "node";
+  const bool is_about_nodes = item.subject_type() == "cluster" || item.subject_type() == "node" ||
+                              item.subject_type() == "link";
   return std::tuple(item.has_until(), -item.until().seconds(),
                     item.severity() != problem::kCritical, !is_about_nodes);
 }

@@ -9,6 +9,7 @@
 
 #include "broker/accounts/encoding.h"
 #include "broker/accounts/validation.h"
+#include "broker/config/known_keys.h"
 #include "broker/streams/definitions/encoding.h"
 #include "broker/tenancy/names.h"
 #include "storage/base/crc32c.h"
@@ -64,6 +65,17 @@ bool IsInEffect(const streams::Catalog& catalog, const streams::QueueSpec& spec)
   return queue->is_from_file && current == spec;
 }
 
+// For the entries of a change, which are those without a reason.
+void RecordChangeOutcome(const Outcome& outcome, std::span<config::UnappliedEntry> entries) {
+  if (outcome.done()) return;
+  for (config::UnappliedEntry& entry : entries) {
+    if (!entry.reason.empty()) continue;
+    entry.reason = outcome.sentence();
+    entry.is_refused =
+        outcome.kind() != Outcome::Kind::kUnavailable && outcome.kind() != Outcome::Kind::kTimeout;
+  }
+}
+
 }  // namespace
 
 Outcome CheckTenantIsUnconfigured(DefinitionService& service, const std::string& tenant) {
@@ -86,11 +98,19 @@ void FileDefinitions::Start() {
   Synchronize(entries_, std::chrono::seconds(10));
 }
 
-void FileDefinitions::Reload(const config::Settings& settings) {
+std::vector<config::UnappliedEntry> FileDefinitions::Reload(const config::Settings& settings) {
   TakeEntries(settings);
-  if (!AwaitIdle(std::chrono::seconds(1))) return;
-  Poll();
-  static_cast<void>(AwaitIdle(std::chrono::seconds(2)));
+  if (AwaitIdle(std::chrono::seconds(3))) {
+    Poll();
+    if (AwaitIdle(std::chrono::seconds(5))) return ListUnapplied();
+  }
+  std::vector<Difference> differences = ListDifferences(*entries_, *accounts_.Get());
+  std::ranges::move(ListDifferences(*entries_, *service_.ReadCatalog()),
+                    std::back_inserter(differences));
+  RecordChangeOutcome(
+      {Outcome::Kind::kTimeout, "a node or a disk is slow to respond; see ternctl health"},
+      differences);
+  return differences;
 }
 
 void FileDefinitions::Poll() {
@@ -115,19 +135,34 @@ void FileDefinitions::Stop() {
 }
 
 std::map<std::string, std::string> FileDefinitions::ListProblems() const {
+  std::map<std::string, std::string> reasons;
+  for (const Difference& problem : ListUnapplied()) {
+    reasons[MakeFileEntryKey(problem.kind, problem.name)] = problem.reason;
+  }
+  return reasons;
+}
+
+std::vector<config::UnappliedEntry> FileDefinitions::ListUnapplied() const {
   const std::lock_guard lock(mutex_);
   return problems_;
 }
 
 void FileDefinitions::TakeEntries(const config::Settings& settings) {
   Entries entries;
-  for (const auto& spec : settings.streams) entries.stream_specs.push_back(Qualify(spec));
-  for (const auto& spec : settings.queues) entries.queue_specs.push_back(Qualify(spec));
-  for (const auto& sink : settings.sinks) entries.queue_specs.push_back(Qualify(sink.source));
-  for (const auto& spec : entries.stream_specs)
-    entries.checksums[spec.name] = ComputeChecksum(spec);
-  for (const auto& spec : entries.queue_specs) entries.checksums[spec.name] = ComputeChecksum(spec);
+  std::map<std::string_view, std::size_t> counts;
+  const auto add_key = [&](std::string_view list, const std::string& name) {
+    entries.keys[name] = config::FormatEntryKey(list, counts[list]++);
+  };
+  const auto add = [&](std::string_view list, const auto& spec, auto& specs) {
+    const auto& qualified = specs.emplace_back(Qualify(spec));
+    entries.checksums[qualified.name] = ComputeChecksum(qualified);
+    add_key(list, qualified.name);
+  };
+  for (const auto& spec : settings.streams) add("streams", spec, entries.stream_specs);
+  for (const auto& spec : settings.queues) add("queues", spec, entries.queue_specs);
+  for (const auto& sink : settings.sinks) add("sinks", sink.source, entries.queue_specs);
   for (const config::Tenant& tenant : settings.tenants) {
+    add_key("tenants", MakeFileEntryKey("tenant", tenant.name));
     entries.tenants[tenant.name] = tenant.quotas;
     entries.checksums[MakeFileEntryKey("tenant", tenant.name)] =
         Crc32c(accounts::EncodeChange({0, {MakeFileTenantEdit(entries.tenants, tenant.name)}}));
@@ -148,24 +183,55 @@ bool FileDefinitions::AwaitIdle(std::chrono::seconds timeout) const {
 
 void FileDefinitions::Synchronize(const std::shared_ptr<const Entries>& entries,
                                   std::chrono::seconds patience) {
-  std::vector<Difference> differences = SynchronizeTenants(*entries, patience);
-  std::ranges::move(SynchronizeStreams(*entries, patience), std::back_inserter(differences));
-  for (const Difference& difference : differences) {
-    if (!difference.reason.empty()) continue;
-    log::Info(entries->checksums.contains(MakeFileEntryKey(difference.kind, difference.name))
-                  ? "configured definition is in effect"
-                  : "definition was removed from the configuration; it stays until it is deleted "
-                    "with ternctl",
-              {{difference.kind, difference.name}});
+  // One entry can make room for an earlier one, so a refusal only counts once nothing else changes.
+  for (std::size_t remaining = SIZE_MAX;;) {
+    std::vector<Difference> differences = SynchronizeTenants(*entries, patience);
+    std::ranges::move(SynchronizeStreams(*entries, differences, patience),
+                      std::back_inserter(differences));
+    for (const Difference& difference : differences) {
+      if (!difference.reason.empty()) continue;
+      log::Info(entries->checksums.contains(MakeFileEntryKey(difference.kind, difference.name))
+                    ? "configured definition is in effect"
+                    : "definition was removed from the configuration; it stays until it is deleted "
+                      "with ternctl",
+                {{difference.kind, difference.name}});
+    }
+    const auto applied =
+        std::erase_if(differences, [](const Difference& one) { return one.reason.empty(); });
+    if (applied == 0 || differences.empty() || differences.size() >= remaining)
+      return SetProblems(differences);
+    remaining = differences.size();
   }
-  std::erase_if(differences, [](const Difference& one) { return one.reason.empty(); });
-  SetProblems(differences);
+}
+
+void FileDefinitions::CheckTenant(const Entries& entries, const DefinitionService::Files& files,
+                                  Difference& difference) const {
+  const std::string& name = difference.name;
+  const auto current = accounts_.Get();
+  const tenancy::Tenant* const old = current->tenants.Find(name);
+  if (old != nullptr && old->state == tenancy::State::kDeleting) {
+    difference.reason = "a tenant of that name is being deleted";
+    return;
+  }
+  difference.reason =
+      ExplainDifferingNodes(files, entries.checksums, MakeFileEntryKey("tenant", name));
+  if (!entries.tenants.contains(name)) return;
+  const auto catalog = service_.ReadCatalog();
+  std::string too_small = streams::ExplainTooSmallQuota(catalog->definitions(), name,
+                                                        entries.tenants.at(name).max_stored_bytes);
+  if (too_small.empty()) return;
+  // Its streams may shrink when the other nodes have reloaded.
+  difference.is_refused =
+      std::ranges::none_of(ListDifferences(entries, *catalog), [&](const Difference& stream) {
+        return tenancy::SplitStream(stream.name).tenant == name &&
+               !ExplainDifferingNodes(files, entries.checksums, stream.name).empty();
+      });
+  if (difference.is_refused || difference.reason.empty()) difference.reason = std::move(too_small);
 }
 
 std::vector<FileDefinitions::Difference> FileDefinitions::SynchronizeTenants(
     const Entries& entries, std::chrono::seconds patience) {
-  const auto current = accounts_.Get();
-  std::vector<Difference> differences = ListDifferences(entries, *current);
+  std::vector<Difference> differences = ListDifferences(entries, *accounts_.Get());
   if (differences.empty()) return {};
   DefinitionService::Files files;
   Outcome outcome = service_.ReadFiles(patience, files);
@@ -173,40 +239,25 @@ std::vector<FileDefinitions::Difference> FileDefinitions::SynchronizeTenants(
     std::vector<accounts::Edit> edits;
     const auto first = next;
     for (; next != differences.end() && edits.size() < accounts::kEditsMax; ++next) {
-      const tenancy::Tenant* const old = current->tenants.Find(next->name);
-      next->reason = old != nullptr && old->state == tenancy::State::kDeleting
-                         ? "a tenant of that name is being deleted"
-                         : ExplainDifferingNodes(files, entries.checksums,
-                                                 MakeFileEntryKey("tenant", next->name));
-      if (next->reason.empty() && entries.tenants.contains(next->name)) {
-        next->reason =
-            streams::ExplainTooSmallQuota(service_.ReadCatalog()->definitions(), next->name,
-                                          entries.tenants.at(next->name).max_stored_bytes);
-      }
+      if (outcome.done()) CheckTenant(entries, files, *next);
       if (next->reason.empty()) edits.emplace_back(MakeFileTenantEdit(entries.tenants, next->name));
     }
     if (outcome.done() && !edits.empty()) outcome = change_tenants_(std::move(edits));
-    for (Difference& difference : std::span(first, next)) {
-      if (difference.reason.empty()) difference.reason = outcome.sentence();
-    }
+    RecordChangeOutcome(outcome, std::span(first, next));
   }
   return differences;
 }
 
 std::vector<FileDefinitions::Difference> FileDefinitions::SynchronizeStreams(
-    const Entries& entries, std::chrono::seconds patience) {
+    const Entries& entries, std::span<const Difference> tenants, std::chrono::seconds patience) {
   std::vector<Difference> differences = ListDifferences(entries, *service_.ReadCatalog());
   if (differences.empty()) return {};
   const auto edit = [&](streams::Editor& editor, const DefinitionService::Files& files) {
-    for (Difference& difference : differences)
-      difference.reason = Resolve(entries, difference, files, editor);
+    Resolve(entries, tenants, files, editor, differences);
     return std::nullopt;
   };
   DefinitionService::Changed changed;
-  const Outcome outcome = service_.Change(edit, patience, changed);
-  for (Difference& difference : differences) {
-    if (difference.reason.empty()) difference.reason = outcome.sentence();
-  }
+  RecordChangeOutcome(service_.Change(edit, patience, changed), differences);
   return differences;
 }
 
@@ -216,7 +267,7 @@ std::vector<FileDefinitions::Difference> FileDefinitions::ListDifferences(
   for (const auto& [name, quotas] : entries.tenants) {
     const tenancy::Tenant* const tenant = current.tenants.Find(name);
     if (tenant != nullptr && tenant->is_from_file && tenant->quotas == quotas) continue;
-    differences.push_back({name, "tenant"});
+    differences.push_back({name, "tenant", entries.keys.at(MakeFileEntryKey("tenant", name))});
   }
   current.tenants.VisitAfter("", [&](const tenancy::Tenant& tenant) {
     if (tenant.is_from_file && !entries.tenants.contains(tenant.name)) {
@@ -231,11 +282,13 @@ std::vector<FileDefinitions::Difference> FileDefinitions::ListDifferences(
     const Entries& entries, const streams::Catalog& catalog) {
   std::vector<Difference> differences;
   for (const streams::StreamSpec& spec : entries.stream_specs) {
-    if (!IsInEffect(catalog, spec)) differences.push_back({spec.name, "stream"});
+    if (!IsInEffect(catalog, spec))
+      differences.push_back({spec.name, "stream", entries.keys.at(spec.name)});
   }
   for (const streams::QueueSpec& spec : entries.queue_specs) {
     if (!IsInEffect(catalog, spec))
-      differences.push_back({spec.name, spec.is_sink ? "sink" : "queue"});
+      differences.push_back(
+          {spec.name, spec.is_sink ? "sink" : "queue", entries.keys.at(spec.name)});
   }
   const auto was_removed = [&](const auto& row) {
     return row.is_from_file && !entries.checksums.contains(row.name);
@@ -250,12 +303,9 @@ std::vector<FileDefinitions::Difference> FileDefinitions::ListDifferences(
   return differences;
 }
 
-std::string FileDefinitions::Resolve(const Entries& entries, const Difference& difference,
-                                     const DefinitionService::Files& files,
-                                     streams::Editor& editor) {
+streams::MaybeRejection FileDefinitions::Apply(const Entries& entries, const Difference& difference,
+                                               streams::Editor& editor) {
   const std::string& name = difference.name;
-  std::string disagreement = ExplainDifferingNodes(files, entries.checksums, name);
-  if (!disagreement.empty()) return disagreement;
   if (!entries.checksums.contains(name)) {
     editor.ReleaseFromFile(name);
     return {};
@@ -263,18 +313,46 @@ std::string FileDefinitions::Resolve(const Entries& entries, const Difference& d
   const auto put = [&]<typename Spec>(const std::vector<Spec>& specs) {
     return editor.Put(*std::ranges::find(specs, name, &Spec::name), streams::Editor::Mode::kFile);
   };
-  const auto rejection =
-      difference.kind != "stream" ? put(entries.queue_specs) : put(entries.stream_specs);
-  return rejection ? rejection->ToText() : "";
+  return difference.kind != "stream" ? put(entries.queue_specs) : put(entries.stream_specs);
+}
+
+void FileDefinitions::Resolve(const Entries& entries, std::span<const Difference> tenants,
+                              const DefinitionService::Files& files, streams::Editor& editor,
+                              std::span<Difference> differences) {
+  for (Difference& difference : differences) {
+    difference.is_refused = false;
+    difference.reason = ExplainDifferingNodes(files, entries.checksums, difference.name);
+    if (!difference.reason.empty()) continue;
+    if (const auto rejection = Apply(entries, difference, editor))
+      difference.reason = rejection->ToText();
+  }
+  // An entry is refused if it would fail even when all nodes had this configuration. The first pass
+  // applies what it may depend on.
+  streams::Editor trial = editor;
+  for (const Difference& difference : differences) Apply(entries, difference, trial);
+  for (Difference& difference : differences) {
+    if (difference.reason.empty()) continue;
+    const auto rejection = Apply(entries, difference, trial);
+    if (!rejection) continue;
+    const auto tenant =
+        std::ranges::find(tenants, tenancy::SplitStream(difference.name).tenant, &Difference::name);
+    const bool tenant_waits =
+        tenant != tenants.end() && !tenant->reason.empty() && !tenant->is_refused;
+    // The trial has neither that tenant nor its new quota.
+    if (tenant_waits &&
+        (rejection->code == streams::Rejection::Code::kNotFound || rejection->key == "max_bytes"))
+      continue;
+    difference.reason = rejection->ToText();
+    difference.is_refused = true;
+  }
 }
 
 void FileDefinitions::SetProblems(const std::vector<Difference>& problems) {
+  auto logged = ListProblems();
   const std::lock_guard lock(mutex_);
-  auto logged = std::exchange(problems_, {});
+  problems_ = problems;
   for (const Difference& problem : problems) {
-    const std::string key = MakeFileEntryKey(problem.kind, problem.name);
-    problems_[key] = problem.reason;
-    if (logged[key] == problem.reason) continue;
+    if (logged[MakeFileEntryKey(problem.kind, problem.name)] == problem.reason) continue;
     log::Warn("configured definition is not in effect",
               {{problem.kind, problem.name}, {"reason", problem.reason}});
   }

@@ -1,6 +1,6 @@
 #include "broker/admin/streams/definition_service.h"
 
-#include <filesystem>
+#include <algorithm>
 #include <random>
 #include <thread>
 #include <utility>
@@ -38,8 +38,8 @@ bool HasQueueStarted(const StreamStatus& status, const streams::Queue& queue) {
 }  // namespace
 
 DefinitionService::DefinitionService(NodeCalls& node, AccountService& accounts,
-                                     std::string data_dir)
-    : node_(node), accounts_(accounts), data_dir_(std::move(data_dir)) {
+                                     std::function<std::uint64_t()> read_disk_bytes)
+    : node_(node), accounts_(accounts), read_disk_bytes_(std::move(read_disk_bytes)) {
   accounts.replica().WatchDefinitions([&store = node.store()](const streams::Definitions& next) {
     store.shared().catalog_source.Publish(next);
     store.Wake();
@@ -67,6 +67,10 @@ void DefinitionService::SetFileEntries(FileEntries entries) {
 
 std::shared_ptr<const streams::Catalog> DefinitionService::ReadCatalog() const {
   return GetCatalog(node_);
+}
+
+std::string DefinitionService::ExplainDiskExcess() const {
+  return streams::ExplainDiskExcess(ReadCatalog()->definitions(), read_disk_bytes_(), node_.name());
 }
 
 Outcome DefinitionService::Change(const Edit& edit, std::chrono::seconds patience,
@@ -190,9 +194,7 @@ Outcome DefinitionService::AwaitQueueStarts(streams::Id after_id, streams::Id la
 
 Outcome DefinitionService::ReadNodeStatus(v1::DefinitionStatus& status) const {
   status.set_revision(ReadCatalog()->definitions().revision);
-  std::error_code error;
-  const std::filesystem::space_info space = std::filesystem::space(data_dir_, error);
-  if (!error) status.set_disk_bytes(space.capacity);
+  status.set_disk_bytes(std::max<std::uint64_t>(read_disk_bytes_(), 1));  // 0 would mean unknown.
   const std::lock_guard lock(mutex_);
   status.mutable_file_entries()->insert(file_entries_.begin(), file_entries_.end());
   return {};

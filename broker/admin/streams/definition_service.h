@@ -39,7 +39,9 @@ class DefinitionService {
     std::vector<std::string> warnings;
   };
 
-  DefinitionService(NodeCalls& node, AccountService& accounts, std::string data_dir);
+  // `read_disk_bytes` returns the size of this node's disk without journal and reserve.
+  DefinitionService(NodeCalls& node, AccountService& accounts,
+                    std::function<std::uint64_t()> read_disk_bytes);
 
   // Returns `table` with the calls that other nodes make.
   [[nodiscard]] CallTable WithNodeCalls(CallTable table);
@@ -48,6 +50,8 @@ class DefinitionService {
 
   void SetFileEntries(FileEntries entries);
   [[nodiscard]] std::shared_ptr<const streams::Catalog> ReadCatalog() const;
+  // Empty if the size limits of all streams fit this node's disk.
+  [[nodiscard]] std::string ExplainDiskExcess() const;
 
   // Commits what `edit` makes of the definitions. Returns when that is in force on every live node,
   // and each new queue has started. For up to `patience`, it starts over if a node does not answer
@@ -70,7 +74,7 @@ class DefinitionService {
 
   NodeCalls& node_;
   AccountService& accounts_;
-  const std::string data_dir_;
+  const std::function<std::uint64_t()> read_disk_bytes_;
   Nodes* nodes_ = nullptr;
   CallTable user_calls_;
   mutable std::mutex mutex_;  // of the next

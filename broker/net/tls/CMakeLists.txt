@@ -13,5 +13,6 @@ tern_library(tern_tls
     session_tickets.cc
     tls_layer.cc
     tls_pipe.cc
+    validity.cc
   DEPS tern_base tern_net
   LIBS OpenSSL::SSL OpenSSL::Crypto)

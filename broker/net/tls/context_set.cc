@@ -89,6 +89,11 @@ class ContextSet::Loader {
     for (std::size_t i = 0; i < options_.certs.size(); ++i) {
       if (!LoadPair(i)) return false;
     }
+    set_.validities_["tls.client_ca"] = ListValidities(authorities_);
+    set_.validities_["tls.crl"] = ListValidities(crls_);
+    if (!IsPublicTrustStore(intermediates_)) {
+      set_.validities_["tls.chain_ca"] = ListValidities(intermediates_);
+    }
     // Pre-shared keys alone need no certificate.
     if (set_.contexts_.empty() && !AddContext()) return false;
     return LoadTickets();
@@ -190,6 +195,9 @@ class ContextSet::Loader {
     WarnOfTime("cert", cert_file, leaf.get());
     const std::int64_t not_after = NotAfter(leaf.get());
     if (set_.not_after_ == 0 || not_after < set_.not_after_) set_.not_after_ = not_after;
+    std::vector<Validity>& validities = set_.validities_["tls.cert"];
+    validities.push_back(ReadValidity(leaf.get()));
+    for (Validity& issuer : ListValidities(chain)) validities.push_back(std::move(issuer));
     context->leaves.push_back(std::move(leaf));
     return true;
   }

@@ -16,6 +16,7 @@
 #include "broker/net/tls/openssl_ptr.h"
 #include "broker/net/tls/options.h"
 #include "broker/net/tls/psk_keys.h"
+#include "broker/net/tls/validity.h"
 
 namespace tern::tls {
 
@@ -39,6 +40,7 @@ class ContextSet {
   [[nodiscard]] bool psk_user_name() const noexcept { return psk_user_name_; }
   // When the first of the broker's certificates ends, in seconds since 1970; 0 without any.
   [[nodiscard]] std::int64_t not_after() const noexcept { return not_after_; }
+  [[nodiscard]] const ValiditiesBySetting& validities() const noexcept { return validities_; }
 
  private:
   struct Context {
@@ -54,6 +56,7 @@ class ContextSet {
   PskKeys psk_keys_;
   bool psk_user_name_ = true;
   std::int64_t not_after_ = 0;
+  ValiditiesBySetting validities_;
 };
 
 }  // namespace tern::tls

@@ -43,6 +43,7 @@ class TlsLayer final : public net::PipeLayer, private HandshakeObserver {
   [[nodiscard]] bool stale() const noexcept { return stale_; }
   // When the first certificate in force ends, in seconds since 1970; 0 without any.
   [[nodiscard]] std::int64_t not_after() const;
+  [[nodiscard]] ValiditiesBySetting validities() const { return Current()->validities(); }
 
  private:
   void OnHandshake(HandshakeResult result) override {

@@ -91,6 +91,9 @@ class ShardProxy {
   // Null if the client is not connected to this node. Looks at every client.
   [[nodiscard]] net::ConnectionHandle ConnectionOf(std::string_view client_id) const;
   [[nodiscard]] bool has_leader() const { return leader_ != nullptr; }
+  // Requests that await a response are numbered. The two are equal if none is unanswered.
+  [[nodiscard]] std::uint64_t oldest_number() const { return pending_.oldest_number(); }
+  [[nodiscard]] std::uint64_t next_number() const { return pending_.next_number(); }
   // Any thread.
   [[nodiscard]] const Gauge& unanswered() const { return unanswered_; }
 

@@ -5,6 +5,7 @@ tern_library(tern_leader
     bridge_queue_editor.cc
     client_table.cc
     commit_pacer.cc
+    expiry_sweeper.cc
     job_table.cc
     leader_context.cc
     live_hold.cc

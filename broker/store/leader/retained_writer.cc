@@ -202,7 +202,7 @@ void RetainedWriter::Flush() {
   unlogged_bytes_ = 0;
   unlogged_since_ms_ = context_.now_ms;
   for (std::string& topic : context_.retained.TakeUnlogged()) {
-    if (!context_.node.is_stopping && MustDefer(topic)) {
+    if ((!context_.node.is_stopping || context_.node.is_disk_full) && MustDefer(topic)) {
       context_.retained.MarkUnlogged(std::move(topic));
     } else {
       LogShown(topic);
@@ -212,7 +212,7 @@ void RetainedWriter::Flush() {
 }
 
 bool RetainedWriter::MustDefer(std::string_view topic) const {
-  const bool is_log_full = proposals_.is_backlogged();
+  const bool is_log_full = proposals_.is_backlogged() || context_.node.is_disk_full;
   if (!is_log_full && !body_writer_.IsBacklogged(SIZE_MAX)) return false;
   // A deletion takes no room in the view, so nothing would bound it there.
   const session::MessageRef value = context_.retained.Find(topic, context_.now_ms);
@@ -223,7 +223,7 @@ void RetainedWriter::ReportDeferred() {
   const std::size_t topics = context_.retained.unlogged();
   has_deferred_ = topics > 0;
   context_.store_counters.retained_deferred.Set(static_cast<std::int64_t>(topics));
-  if (!has_deferred_) return;
+  if (!has_deferred_ || context_.node.is_disk_full) return;  // A full disk has its own log line.
   if (const auto admitted = deferred_lines_.Admit(std::chrono::milliseconds(context_.now_ms))) {
     log::Warn(
         "retained QoS 0 messages arrive faster than they can be stored; the latest per topic is "

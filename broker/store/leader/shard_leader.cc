@@ -75,6 +75,7 @@ void ShardLeader::BeginLeading() {
   retained_writer_.Count();
   gate_.BecomeLeader();
   publishes_.BecomeLeader();
+  expiry_sweeper_.BecomeLeader();
   comparer_.Begin();
   proposals_.SetTime(clock_.now_ms());
   const SessionLimits limits = GetSessionLimits(context_.settings);
@@ -196,6 +197,7 @@ std::int64_t ShardLeader::GetNextDeadline() const {
       {clock_.GetNextDeadline(), message_clock_.GetNextDeadline(),
        retained_writer_.GetNextDeadline(), dispatcher_.live_hold().GetNextDeadline(),
        body_writer_.GetNextDeadline(), streams_.GetNextDeadline(),
+       expiry_sweeper_.GetNextDeadline(),
        context_.bodies.pending_bytes == 0 ? INT64_MAX : context_.now_ms + kChunkRetryMs});
 }
 
@@ -206,6 +208,7 @@ void ShardLeader::Flush() {
     gate_.Flush();
     retained_reader_.Flush();
     retained_writer_.Flush();
+    expiry_sweeper_.MaybeSweep();
     MaybeFinishUpgrade();
     if (!outbox_.is_idle()) outbox_.Flush();
     if (context_.node.compares_replicas) MaybeCompareReplicas();

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "broker/store/leader/expiry_sweeper.h"
 #include "broker/store/leader/outbox_publisher.h"
 #include "broker/store/leader/replica_comparer.h"
 #include "broker/store/leader/retained_reader.h"
@@ -173,6 +174,7 @@ class ShardLeader {
   StreamHandler streams_{context_, proposals_, appender_, gate_, clock_};
   OutboxPublisher outbox_publisher_{context_, publishes_, retained_writer_, appender_};
   OutboxSender outbox_{context_, proposals_, pager_, outbox_publisher_};
+  ExpirySweeper expiry_sweeper_{context_, proposals_, owners_, dispatcher_};
   ReplicaComparer comparer_{proposals_};
   std::optional<ShardUpgrade> upgrade_;  // until its entries are proposed
 

@@ -128,6 +128,7 @@ wire::GroupTransport::Options ClusterMembership::MakeTransportOptions() {
   wire::GroupTransport::Options options;
   options.post = [this](peer::Batch batch) {
     loop_.PostCall([this, own = std::move(batch)] {
+      if (member_.view().connectivity.IsQuarantined(own.from().node)) return;
       transport_->Receive(own, [this](raft::Message message) { host_->Step(std::move(message)); });
     });
   };
@@ -312,6 +313,12 @@ void ClusterMembership::OnGeneration(std::uint64_t generation) {
   environment_.on_end();
 }
 
+void ClusterMembership::OnReportedDown() {
+  if (!range_.is_first()) return;
+  log::Warn("a peer reports that this node was declared down; disconnecting its clients");
+  environment_.on_end();
+}
+
 void ClusterMembership::OnNodes() {
   const directory::Directory& directory = member_.directory();
   if (!directory.founded()) return;
@@ -367,7 +374,7 @@ bool ClusterMembership::IsLinked(directory::NodeId node) const {
   // The channel may have replaced a link that is down.
   if (!link || !link->Up(kLane)) link = environment_.channel.Find(member_.NameOf(node));
   const std::optional<peer::Boot> boot = link ? link->FindPeerBoot(kLane) : std::nullopt;
-  if (!boot) return false;
+  if (!boot || member_.view().connectivity.IsQuarantined(link->node())) return false;
   // A node that is down exchanges no routes, and stays down while one of its threads hangs. The
   // other threads must still transfer their shards.
   if (member_.incarnation().raw() == 0) return true;

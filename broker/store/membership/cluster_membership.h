@@ -138,6 +138,7 @@ class ClusterMembership final : public Membership, private life::Member::Listene
   void OnUp(directory::NodeId node) override;
   void OnEnded(directory::NodeId node, directory::Incarnation incarnation) override;
   void OnGeneration(std::uint64_t generation) override;
+  void OnReportedDown() override;
   void OnNodes() override;
   [[nodiscard]] bool IsLinked(directory::NodeId node) const override;
 

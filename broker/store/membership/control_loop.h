@@ -12,6 +12,7 @@
 #include "broker/net/worker_loop.h"
 #include "broker/store/shard_hosting.h"
 #include "cluster/life/controller.h"
+#include "cluster/life/link_monitor.h"
 #include "cluster/life/shard_range.h"
 #include "cluster/peer/channel_splitter.h"
 #include "cluster/snapshot/transfers.h"
@@ -59,6 +60,7 @@ class ControlLoop final : private net::TurnHook, private net::TimerOwner {
   net::WorkerLoop loop_;
   wire::GroupTransport transport_;
   life::Controller controller_;
+  life::LinkMonitor links_;
   std::unique_ptr<ShardHosting> hosting_;
   std::unique_ptr<snapshot::Transfers> transfers_;
   net::Timer timer_{*this};

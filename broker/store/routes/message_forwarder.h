@@ -50,6 +50,10 @@ class MessageForwarder {
   void AddPeer(NodeNumber node, PeerStream& stream);
   void RemovePeer(NodeNumber node);
   void SetPeerExited(NodeNumber node, bool has_exited);
+  [[nodiscard]] const PeerStream* FindStream(NodeNumber node) const {
+    const auto found = peers_.find(node);
+    return found == peers_.end() ? nullptr : &found->second.stream;
+  }
 
   // To the node that `publish.to` names. With `recipients` it is an outbox item for one ephemeral
   // member of a group, and that node may be this one.

@@ -69,6 +69,10 @@ class RouteExchange final : private wire::Taker {
   [[nodiscard]] bool IsSynced(NodeNumber node) const {
     return states_[node.raw()] == PeerState::kSynced;
   }
+  // Null if the node is not a peer.
+  [[nodiscard]] const PeerStream* FindStream(NodeNumber node) const {
+    return forwarder_.FindStream(node);
+  }
 
   // Routes; see RouteAdvertiser.
   void BecomeLeader(std::uint32_t shard, std::uint64_t term, std::uint64_t step_downs) {

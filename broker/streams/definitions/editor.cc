@@ -82,6 +82,11 @@ std::uint64_t SumMaxBytes(const Definitions& definitions, std::string_view tenan
   return bytes;
 }
 
+// The rest is for trimmed blocks that await compaction, and for sessions.
+std::uint64_t GetDiskBudget(std::uint64_t disk_bytes) {
+  return disk_bytes / 10 * 7;
+}
+
 bool OverlapsAny(const std::vector<std::string>& filters, const std::string& filter) {
   if (filter.empty()) return true;
   return std::ranges::any_of(
@@ -350,9 +355,10 @@ std::uint64_t Editor::ChooseMaxBytes(const Stream& stream) const {
     return std::max<std::uint64_t>(bytes / unit, 1) * unit;
   };
   const std::string_view tenant = tenancy::SplitStream(stream.name).tenant;
-  return std::min(take_share(GetDiskBudget(), SumMaxBytes(definitions_), kMebibyte),
-                  take_share(GetTenantBudget(tenant), SumMaxBytes(definitions_, tenant),
-                             stream.partitions * kPartitionBytesMin));
+  return std::min(
+      take_share(GetDiskBudget(environment_.disk_bytes), SumMaxBytes(definitions_), kMebibyte),
+      take_share(GetTenantBudget(tenant), SumMaxBytes(definitions_, tenant),
+                 stream.partitions * kPartitionBytesMin));
 }
 
 MaybeRejection Editor::Store(const std::vector<Stream>& streams, const Queue* queue) {
@@ -394,14 +400,22 @@ MaybeRejection Editor::CheckLimits(const Definitions& next) const {
     return MakeConflict("", "all definitions together would exceed 1 MiB; use shorter filters");
   }
   // After a node with a smaller disk has joined, changes that need no more room still succeed.
-  const std::uint64_t bytes = SumMaxBytes(next);
-  if (bytes <= std::max(GetDiskBudget(), SumMaxBytes(definitions_))) return std::nullopt;
-  return MakeConflict("max_bytes", "all streams, queues and dead letters together could take " +
-                                       std::to_string((bytes + kMebibyte - 1) / kMebibyte) +
-                                       " MiB, but 70 % of the disk of node " +
-                                       environment_.disk_node + " is " +
-                                       std::to_string(GetDiskBudget() / kMebibyte) +
-                                       " MiB; lower a max_bytes or enlarge the disk");
+  if (SumMaxBytes(next) <= SumMaxBytes(definitions_)) return std::nullopt;
+  const std::string excess =
+      ExplainDiskExcess(next, environment_.disk_bytes, environment_.disk_node);
+  if (excess.empty()) return std::nullopt;
+  return MakeConflict("max_bytes", excess);
+}
+
+std::string ExplainDiskExcess(const Definitions& definitions, std::uint64_t disk_bytes,
+                              const std::string& disk_node) {
+  const std::uint64_t bytes = SumMaxBytes(definitions);
+  if (bytes <= GetDiskBudget(disk_bytes)) return {};
+  return "all streams, queues and dead letters together could take " +
+         std::to_string((bytes + kMebibyte - 1) / kMebibyte) +
+         " MiB, but 70 % of the disk of node " + disk_node + " is " +
+         std::to_string(GetDiskBudget(disk_bytes) / kMebibyte) +
+         " MiB after its journal and reserve; lower a max_bytes or enlarge the disk";
 }
 
 MaybeRejection Editor::CheckTenant(std::string_view name) const {

@@ -26,7 +26,7 @@ class Editor {
   struct Environment {
     std::uint32_t shards = 1;
     std::uint64_t seed = 0;             // of Stream::uid
-    std::uint64_t disk_bytes = kNever;  // the capacity of the smallest disk
+    std::uint64_t disk_bytes = kNever;  // the smallest disk, without journal and reserve
     std::string disk_node = {};         // the node that has it
     // Returns null for an unknown tenant. If unset, tenants are not checked.
     std::function<const tenancy::Tenant*(std::string_view)> find_tenant = nullptr;
@@ -78,7 +78,6 @@ class Editor {
   // What its streams may take together; kNever if there is no such limit.
   [[nodiscard]] std::uint64_t GetTenantBudget(std::string_view tenant) const;
   [[nodiscard]] std::uint64_t ChooseMaxBytes(const Stream& stream) const;
-  [[nodiscard]] std::uint64_t GetDiskBudget() const { return environment_.disk_bytes / 10 * 7; }
 
   Definitions definitions_;
   const Environment environment_;
@@ -89,5 +88,9 @@ class Editor {
 // full whatever it consumes, and its backup could not be restored.
 [[nodiscard]] std::string ExplainTooSmallQuota(const Definitions& definitions,
                                                const std::string& tenant, std::uint64_t quota);
+
+// Empty if the size limits of all streams fit. The disk is as in Editor::Environment.
+[[nodiscard]] std::string ExplainDiskExcess(const Definitions& definitions,
+                                            std::uint64_t disk_bytes, const std::string& disk_node);
 
 }  // namespace tern::streams

@@ -39,7 +39,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no serving lease"
-          description: "The node has not reached a quorum for 30 seconds and serves no clients. If this fires for all nodes, the cluster is unavailable."
+          description: "The node has served no clients for 30 seconds; ternctl health names a broken link or a lost quorum. If this fires for all nodes, the cluster is unavailable."
 
       - alert: TernmqQuorumLost
         expr: ternmq_quorum_lost == 1
@@ -48,6 +48,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has lost quorum"
           description: "The node has reached too few voters of the cluster directory or of a shard for one minute. Its log names the unreachable nodes."
+
+      - alert: TernmqStoreStuck
+        expr: ternmq_store_oldest_request_seconds > 10
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Store requests of {{ $labels.instance }} are stuck"
+          description: "The oldest has been unanswered for {{ $value | humanizeDuration }}; ternctl health names the shard and the node."
 
       - alert: TernmqShardsUnderReplicated
         # Longer than cluster.replace_after and the repair that follows.
@@ -134,21 +142,32 @@ groups:
           summary: "{{ $labels.instance }} is rejecting connections"
           description: "{{ $value | humanize }} per second, because of a ban or a limit on connections, connection rate, memory or open files."
 
+      # The second half of the next two rules is for nodes before 0.9.
       - alert: TernmqCertificateExpires
-        expr: ternmq_tls_certificate_not_after_seconds - time() < 14 * 86400
+        expr: |
+          label_replace(
+            ternmq_tls_expiry_timestamp_seconds - time() < clamp_max(ternmq_tls_lifetime_seconds / 4, 14 * 86400),
+            "listener", "$1", "name", "(.*:[0-9]+)")
+            or ((ternmq_tls_certificate_not_after_seconds > 0) - time() < 14 * 86400
+              unless on (job, namespace, instance) ternmq_tls_lifetime_seconds)
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.listener }} at {{ $labels.instance }} expires soon"
-          description: "It expires in {{ $value | humanizeDuration }}."
+          summary: "A certificate or CRL at {{ $labels.instance }} expires soon: {{ $labels.type }} {{ or $labels.name $labels.listener }} {{ $labels.setting }}"
+          description: "Time left: {{ $value | humanizeDuration }}."
 
       - alert: TernmqCertificateExpiresNow
-        expr: ternmq_tls_certificate_not_after_seconds - time() < 2 * 86400
+        expr: |
+          label_replace(
+            ternmq_tls_expiry_timestamp_seconds - time() < clamp_max(ternmq_tls_lifetime_seconds / 28, 2 * 86400),
+            "listener", "$1", "name", "(.*:[0-9]+)")
+            or ((ternmq_tls_certificate_not_after_seconds > 0) - time() < 2 * 86400
+              unless on (job, namespace, instance) ternmq_tls_lifetime_seconds)
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The certificate of {{ $labels.listener }} at {{ $labels.instance }} expires within two days"
-          description: "Clients will reject it in {{ $value | humanizeDuration }}."
+          summary: "A certificate or CRL at {{ $labels.instance }} must be renewed now: {{ $labels.type }} {{ or $labels.name $labels.listener }} {{ $labels.setting }}"
+          description: "Time left until new connections fail: {{ $value | humanizeDuration }}."
 
       - alert: TernmqTlsFilesRefused
         expr: ternmq_tls_files_refused == 1

@@ -5,22 +5,25 @@
 //   TERN_CLOCK_OFFSET   a file of eight bytes, the seconds in the order of the machine; it may
 //                       change at any time
 //
-// Deadlines that go back to the kernel get the seconds taken off again. libfaketime does not do so
-// for futexes, on which gRPC waits: its timers would sleep for as long as the clock is wrong.
+// As in the kernel, a wait for a wall-clock time follows a step that happens meanwhile: it ends
+// when the shifted clock reaches the deadline.
 #include <fcntl.h>
 #include <linux/futex.h>
 #include <pthread.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
+#include <threads.h>
 #include <unistd.h>
 
 #include <array>
 #include <atomic>
+#include <cerrno>
 #include <cstdarg>
 #include <cstdint>
 #include <cstdlib>
 #include <ctime>
+#include <utility>
 
 #include "tests/support/interpose.h"
 
@@ -47,9 +50,19 @@ std::int64_t Offset() {
   return offset_s == nullptr ? 0 : offset_s->load(std::memory_order_relaxed);
 }
 
+bool HasPassed(const timespec& deadline) {
+  timespec now{};
+  clock_gettime(CLOCK_REALTIME, &now);
+  return std::pair(now.tv_sec, now.tv_nsec) >= std::pair(deadline.tv_sec, deadline.tv_nsec);
+}
+
+// The deadline by the machine's clock, but no later than the next full second.
 timespec ForKernel(timespec deadline) {
-  if (deadline.tv_sec > kTimeOfDayMin) deadline.tv_sec -= Offset();
-  return deadline;
+  timespec now{};
+  Next<clock_gettime>("clock_gettime")(CLOCK_REALTIME, &now);
+  const std::int64_t offset = Offset();
+  if (deadline.tv_sec > now.tv_sec + offset) return {now.tv_sec + 1, 0};
+  return deadline.tv_sec < offset ? now : timespec{deadline.tv_sec - offset, deadline.tv_nsec};
 }
 
 }  // namespace
@@ -76,10 +89,31 @@ std::time_t time(std::time_t* also) noexcept {
   return now.tv_sec;
 }
 
+int timespec_get(timespec* now, int base) noexcept {
+  clock_gettime(CLOCK_REALTIME, now);
+  return base;
+}
+
+// A timeout before the deadline becomes a spurious wakeup: waiting again here could miss a signal.
+int pthread_cond_clockwait(pthread_cond_t* condition, pthread_mutex_t* mutex, clockid_t clock,
+                           const timespec* deadline) {
+  const auto wait = Next<pthread_cond_clockwait>("pthread_cond_clockwait");
+  if (clock != CLOCK_REALTIME) return wait(condition, mutex, clock, deadline);
+  const timespec real = ForKernel(*deadline);
+  const int error = wait(condition, mutex, clock, &real);
+  return error == ETIMEDOUT && !HasPassed(*deadline) ? 0 : error;
+}
+
 int pthread_cond_timedwait(pthread_cond_t* condition, pthread_mutex_t* mutex,
                            const timespec* deadline) {
+  const clockid_t clock = deadline->tv_sec > kTimeOfDayMin ? CLOCK_REALTIME : CLOCK_MONOTONIC;
+  return pthread_cond_clockwait(condition, mutex, clock, deadline);
+}
+
+int cnd_timedwait(cnd_t* condition, mtx_t* mutex, const timespec* deadline) {
   const timespec real = ForKernel(*deadline);
-  return Next<pthread_cond_timedwait>("pthread_cond_timedwait")(condition, mutex, &real);
+  const int result = Next<cnd_timedwait>("cnd_timedwait")(condition, mutex, &real);
+  return result == thrd_timedout && !HasPassed(*deadline) ? thrd_success : result;
 }
 
 long syscall(long number, ...) noexcept {
@@ -88,13 +122,16 @@ long syscall(long number, ...) noexcept {
   va_start(list, number);
   for (long& word : words) word = va_arg(list, long);
   va_end(list);
-  timespec real{};
-  if (number == SYS_futex && (words[1] & FUTEX_CLOCK_REALTIME) != 0 && words[3] != 0) {
-    real = ForKernel(*reinterpret_cast<const timespec*>(words[3]));
-    words[3] = reinterpret_cast<long>(&real);
+  const auto call = Next<syscall>("syscall");
+  if (number != SYS_futex || (words[1] & FUTEX_CLOCK_REALTIME) == 0 || words[3] == 0) {
+    return call(number, words[0], words[1], words[2], words[3], words[4], words[5]);
   }
-  return Next<syscall>("syscall")(number, words[0], words[1], words[2], words[3], words[4],
-                                  words[5]);
+  const timespec& deadline = *reinterpret_cast<const timespec*>(words[3]);
+  for (;;) {
+    const timespec real = ForKernel(deadline);
+    const long result = call(number, words[0], words[1], words[2], &real, words[4], words[5]);
+    if (result != -1 || errno != ETIMEDOUT || HasPassed(deadline)) return result;
+  }
 }
 
 }  // extern "C"

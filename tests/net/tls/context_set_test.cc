@@ -87,6 +87,42 @@ TEST_F(ContextSetTest, KnowsWhenTheFirstCertificateEnds) {
   EXPECT_NEAR(static_cast<double>(set->not_after()), static_cast<double>(now + 10 * 86'400), 3600);
 }
 
+TEST_F(ContextSetTest, KnowsTheValidityOfChainsCasAndTheNewestCrlOfEachCa) {
+  const TestAuthority other("other");
+  std::string problem;
+  options_.certs = {folder_.Write(
+      "chain.pem", ReadFile(options_.certs[0], problem).value() + authority_.CertificatePem())};
+  options_.client_ca =
+      folder_.Write("cas.pem", authority_.CertificatePem() + other.CertificatePem());
+  options_.crl = folder_.Write("crls.pem", authority_.RevocationListPem({}, -1) +
+                                               authority_.RevocationListPem({}, 30) +
+                                               other.RevocationListPem({}, 3));
+  Complaints complaints;
+  const auto set = ContextSet::Load(options_, complaints);
+  ASSERT_NE(set, nullptr);
+  for (const char* const setting : {"tls.cert", "tls.client_ca", "tls.crl"}) {
+    EXPECT_EQ(set->validities().at(setting).size(), 2U) << setting;
+  }
+  const Validity& crl = FindMostUrgent(set->validities().at("tls.crl"), std::time(nullptr));
+  EXPECT_EQ(crl.name, "CRL of /CN=other");
+  EXPECT_EQ((crl.not_after_s - crl.not_before_s) / 86'400, 5);
+}
+
+TEST(ValidityTest, WarnsTwoWeeksAheadOrInTheLastQuarter) {
+  using Urgency = Validity::Urgency;
+  constexpr std::int64_t kDay = 86'400;
+  const Validity year{"year", 0, 365 * kDay};
+  const Validity brief{"brief", 352 * kDay, 356 * kDay};
+  EXPECT_EQ(year.GetUrgency(351 * kDay), Urgency::kNone);
+  EXPECT_EQ(year.GetUrgency(351 * kDay + 1), Urgency::kWarning);
+  EXPECT_EQ(year.GetUrgency(363 * kDay + 1), Urgency::kCritical);
+  EXPECT_EQ(brief.GetUrgency(355 * kDay), Urgency::kNone);
+  EXPECT_EQ(brief.GetUrgency(355 * kDay + 1), Urgency::kWarning);
+  EXPECT_EQ(brief.GetUrgency(357 * kDay), Urgency::kCritical);
+  const std::vector<Validity> both{brief, year};
+  EXPECT_EQ(FindMostUrgent(both, 353 * kDay).name, "year");
+}
+
 TEST_F(ContextSetTest, FilesThatAreNotThereAreNamed) {
   options_.certs = {"/nonexistent/tls.crt"};
   EXPECT_EQ(Problem(), "cert: /nonexistent/tls.crt cannot be read: No such file or directory");

@@ -5,7 +5,7 @@ add_library(cluster_sim_lib STATIC scenario_placement.cc actor.cc bridge_checker
   scenario_upgrade.cc rewritten_log.cc scenario_limits.cc scenario_lives.cc scenario_messages.cc scenario_owners.cc scenario_stalls.cc scenario_states.cc scene.cc unrepaired.cc
   scenario_retained.cc scenario_routes.cc scenario_slow_disks.cc)
 target_sources(cluster_sim_lib PRIVATE stream_checker.cc stream_consumer.cc stream_faults.cc stream_plan.cc
-  retained_watch_link.cc tenant_checker.cc tenant_rig.cc wide_plan.cc work_count.cc)
+  canary.cc lasting_faults.cc liveness_checker.cc retained_watch_link.cc tenant_checker.cc tenant_rig.cc wide_plan.cc work_count.cc)
 target_link_libraries(cluster_sim_lib PUBLIC tern_options mqtt_sim_lib tern_node disk_testing peer_testing)
 
 add_executable(cluster_sim cluster_sim.cc memory_tables.cc)
@@ -30,6 +30,15 @@ if(NOT TERN_SANITIZE)
   add_test(NAME cluster_sim.tenants COMMAND cluster_sim --tenants --presence --seeds 401 10)
   set_tests_properties(cluster_sim.tenants cluster_sim.upgrading cluster_sim.streams cluster_sim.workers_scenarios cluster_sim.workers
     cluster_sim.rolling PROPERTIES LABELS "unit" TIMEOUT 600)
+  add_test(NAME cluster_sim.lasting COMMAND cluster_sim --lasting --seeds 1 20)
+  add_test(NAME cluster_sim.cut_links COMMAND cluster_sim --link-patterns --seeds 90 36)
+  add_test(NAME cluster_sim.down_unreported COMMAND cluster_sim --link-patterns --fault down-unreported --seed 2)
+  add_test(NAME cluster_sim.no_serving_set COMMAND cluster_sim --link-patterns --fault no-serving-set --seed 326)
+  set_tests_properties(cluster_sim.lasting cluster_sim.cut_links PROPERTIES LABELS "unit" TIMEOUT 600)
+  set_tests_properties(cluster_sim.down_unreported cluster_sim.no_serving_set PROPERTIES LABELS "unit" TIMEOUT 300
+    PASS_REGULAR_EXPRESSION "G14 no progress")
+  add_test(NAME cluster_sim.link_patterns COMMAND cluster_sim --link-patterns --seeds 0 1296)
+  set_tests_properties(cluster_sim.link_patterns PROPERTIES LABELS "unit;long" TIMEOUT 1800)
   add_test(NAME cluster_sim.wide COMMAND cluster_sim --wide --brief --seeds 1 40)
   set_tests_properties(cluster_sim.wide PROPERTIES LABELS "unit;long" TIMEOUT 600)
 endif()

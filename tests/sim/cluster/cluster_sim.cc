@@ -20,6 +20,8 @@
 //   --rolling: one node after the other restarts with the newest format
 //   --workers: 1 to 4 shard loops, which runs pause separately; --threads: in runs, on real threads
 //   --slow-disks: longer brief runs with disks that are slow or hang for a while
+//   --lasting: brief runs that end with faults that last, and require progress meanwhile
+//   --link-patterns: likewise; seeds 0 to 1295 are all patterns of bad links among three nodes
 //   --skip-unreached: with "all", a scenario that does not reach its setup is no failure
 //
 // Exit codes: 0 all promises held (or all faults caught), 1 not so, 2 usage.
@@ -53,7 +55,8 @@ bool is_rolling = false;
 bool skips_unreached = false;
 
 Plan PlanOf(std::uint64_t seed, Fault fault) {
-  Plan plan = fault >= kFirstBridgeFault ? Plan::DrawBridged(seed) : draw(seed);
+  const bool needs_bridge = fault >= kFirstBridgeFault && fault < kFirstPlacementFault;
+  Plan plan = needs_bridge ? Plan::DrawBridged(seed) : draw(seed);
   if (wide) plan = Widen(plan);
   if (has_few_shards) plan = LimitShards(plan);
   if (is_rolling) plan = AddRollingUpgrade(plan);
@@ -158,6 +161,10 @@ int Main(int argc, char** argv) {
       draw = &Plan::DrawChunked;
     } else if (word == "--slow-disks") {
       draw = &Plan::DrawWithSlowDisks;
+    } else if (word == "--lasting") {
+      draw = &Plan::DrawLasting;
+    } else if (word == "--link-patterns") {
+      draw = &Plan::DrawLinkPattern;
     } else if (word == "--bridge") {
       draw = &Plan::DrawBridged;
     } else if (word == "--presence") {

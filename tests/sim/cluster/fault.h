@@ -93,12 +93,16 @@ enum class Fault : std::uint8_t {
   kEndUnfenced,        // the end of a connection does not wait for its messages on other loops
   kNoShardBarrier,     // a shard's SUBACK does not wait for the first loop
   kHungLoopUnnoticed,  // the running loops vouch for one that hangs
+  // Lasting faults.
+  kDownUnreported,  // a node that is cut off from the directory's leader never hears that it is
+                    // down
+  kNoServingSet,    // nodes do not exchange the states of their links
 };
-// Only scenarios show the faults from here on: in a random run, every node comes back.
+// Only scenarios and lasting faults show those from here on: in other runs, every node comes back.
 inline constexpr Fault kFirstPlacementFault = Fault::kNoRepair;
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 67> kFaultNames = {
+inline constexpr std::array<std::string_view, 69> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -166,6 +170,8 @@ inline constexpr std::array<std::string_view, 67> kFaultNames = {
     "end-unfenced",
     "no-shard-barrier",
     "hung-loop-unnoticed",
+    "down-unreported",
+    "no-serving-set",
 };
 
 [[nodiscard]] constexpr bool IsTenantFault(Fault fault) {

@@ -82,6 +82,13 @@ MemoryUse Engine::Memory() const {
   return {};
 }
 
+// Rows in memory need no compaction.
+void Engine::CompactDeletions() {}
+
+Engine::CompactionSpace Engine::GetCompactionSpace() const {
+  return {};
+}
+
 std::uint64_t Engine::GetFileBytes() const {
   return 0;
 }

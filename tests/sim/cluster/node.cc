@@ -348,7 +348,7 @@ void Node::Turn() {
   TurnLoopsAndReactors();
   for (RetainedWatchLink* const link : watch_links_) link->ForgetAnswered();
   requests_executed_ += replica::requests_executed - requests_before;
-  if (!leaves_) lives_ended_ = store_->shared().generation;
+  if (!leaves_) lives_ended_ = store_->shared().generation + member().is_reported_down();
   turn_began_ms = of_another;
   if (rng_.Chance(options_.disk_turns)) TurnJournal();
   if (rng_.Chance(options_.disk_turns)) io_.RunOne();

@@ -150,6 +150,10 @@ class Node {
     return store_->OfShard(shard).view().OfShard(shard).DescribeStreams();
   }
   [[nodiscard]] bool leads_directory() const { return store_->first().cluster()->member().leads(); }
+  void TransferDirectory(directory::NodeId to) {
+    static_cast<void>(
+        directory_host().Core(directory::kGroup)->Transfer(raft::ReplicaId(to.raw())));
+  }
   [[nodiscard]] UpgradeStep GetUpgradeStep() const;
   [[nodiscard]] raft::Term GetTerm(raft::GroupId group) const;
   // As far as it knows.

@@ -74,6 +74,7 @@ void Nodes::Step() {
   ++steps_;
   now_ += 1 + rng_.Below(options_.step_max);
   mqtt::SetVirtualTime(now_);
+  net_.SetTime(now_);
   for (std::size_t place = 0; place < hosts_.size(); ++place) Turn(place);
   std::erase_if(cuts_, [this](const CutLink& cut) {
     if (now_ < cut.until) return false;

@@ -4,7 +4,7 @@
 
 #include "storage/base/log.h"
 #include "tests/sim/cluster/bridge_traffic.h"
-#include "tests/sim/cluster/nodes.h"
+#include "tests/sim/cluster/liveness_checker.h"
 #include "tests/sim/cluster/stream_checker.h"
 #include "tests/sim/cluster/stream_faults.h"
 #include "tests/sim/cluster/stream_plan.h"
@@ -60,13 +60,17 @@ Nodes::Options OptionsOf(const Plan& plan) {
     if (plan.seed % 5 < 2) options.zones = {"a", "a", "b", "c"};
     if (plan.seed % 7 == 0) options.arbiter = plan.seed / 7 % plan.nodes;
   }
+  if (plan.has_lasting_faults && plan.seed % 7 < 2) options.arbiter = plan.seed / 7 % plan.nodes;
+  if (plan.pattern) options.arbiter = plan.pattern->arbiter;
   return options;
 }
 
-class World final : public Nodes {
+class World final : public LivenessChecker {
  public:
   World(const Plan& plan, Rng chance, bool trace)
-      : Nodes(OptionsOf(plan), chance.Fork(), trace), plan_(plan), chance_(chance.Fork()) {
+      : LivenessChecker(OptionsOf(plan), chance.Fork(), trace),
+        plan_(plan),
+        chance_(chance.Fork()) {
     Rng cast = chance_.Fork();
     if (plan.has_tenants) {
       for (const std::string_view tenant : kTenants) {
@@ -84,7 +88,8 @@ class World final : public Nodes {
   }
 
   void Run() {
-    while (now_ < plan_.length || IsUpgradeDue()) {
+    if (plan_.has_lasting_faults) PrepareCanaries();
+    for (const Micros end = now_ + plan_.length; now_ < end || IsUpgradeDue();) {
       Step();
       if (bridge_traffic_) bridge_traffic_->Turn();
       if (now_ >= upgrade_at_) {
@@ -97,6 +102,7 @@ class World final : public Nodes {
       if (now_ >= next_change_) ChangeMembers();
       if (plan_.slow_disks && now_ >= next_slow_disk_) SlowDownDisks();
     }
+    if (plan_.has_lasting_faults) CheckLiveness(plan_.pattern);
     Heal();
     SettleBridge();
     Drain(kQuiet);
@@ -108,9 +114,10 @@ class World final : public Nodes {
   // What the clients saw, and what the nodes found out about each other.
   [[nodiscard]] std::vector<mqtt::Verdict> Verdicts() const {
     std::vector<mqtt::Verdict> verdicts = JudgeRun();
+    verdicts.insert(verdicts.end(), liveness_verdicts().begin(), liveness_verdicts().end());
     for (mqtt::Verdict& verdict : CheckUsage()) verdicts.push_back(std::move(verdict));
     for (std::size_t place = 0; place < count(); ++place) {
-      if (plan_.joiners != 0 && plan_.later == 0 &&
+      if ((plan_.joiners != 0 || plan_.has_lasting_faults) && plan_.later == 0 &&
           (At(place) == nullptr || !At(place)->serves())) {
         verdicts.push_back({"G8", "node does not serve", NameOf(place) + ", after the last fault"});
       }
@@ -409,6 +416,36 @@ Plan Plan::DrawWithPresence(std::uint64_t seed) {
   return plan;
 }
 
+Plan Plan::DrawLinkPattern(std::uint64_t seed) {
+  Plan plan = DrawBrief(seed);
+  plan.has_lasting_faults = true;
+  plan.pattern.emplace(seed);
+  plan.length = 0;
+  plan.cast = plan.trouble = plan.later = 0;
+  plan.shards = 3;
+  plan.pace.publish /= 10;
+  return plan;
+}
+
+Plan Plan::DrawLasting(std::uint64_t seed) {
+  Rng rng(seed ^ 0x6c617374696e67ULL);
+  Plan plan = DrawBrief(seed);
+  plan.has_lasting_faults = true;
+  plan.length = rng.Below(5 * kSecond);
+  plan.calm_max /= 2;
+  // A stop takes seconds, in which a node of the core would still go away.
+  plan.trouble &= ~(1U << static_cast<unsigned>(Trouble::kEnd));
+  plan.cast &= static_cast<std::uint32_t>(rng.Next());
+  plan.pace.publish /= 10;
+  plan.later = 0;
+  if (rng.Chance(0.2)) {
+    plan.nodes = 5;
+    plan.joiners = rng.Chance(0.15) ? 4 : 0;
+    plan.replication_factor = rng.Chance(0.5) ? 5 : 3;
+  }
+  return rng.Chance(0.2) ? AddWorkers(plan) : plan;
+}
+
 Plan AddUpgrade(Plan plan) {
   plan.upgrade_at = 2 * kSecond + Rng(plan.seed ^ 0x6c61796f7574ULL).Below(plan.length / 3);
   plan.first_trouble = *plan.upgrade_at;
@@ -453,6 +490,7 @@ std::string Describe(const Plan& plan) {
   }
   if (plan.has_workers) out += " loop-pauses";
   if (plan.slow_disks) out += " slow-disks";
+  if (plan.has_lasting_faults) out += ", lasting faults";
   if (plan.has_tenants) out += ", tenants";
   if (plan.is_rolling) out += ", rolling upgrade";
   if (plan.replication_factor != 0) out += ", replicas: " + std::to_string(plan.replication_factor);

@@ -16,6 +16,7 @@
 #include "broker/store/protocol/slice.h"
 #include "broker/streams/catalog.h"
 #include "tests/sim/cluster/fault.h"
+#include "tests/sim/cluster/lasting_faults.h"
 #include "tests/sim/mqtt/cast.h"
 #include "tests/sim/mqtt/judge.h"
 #include "tests/sim/mqtt/tallies.h"
@@ -69,6 +70,8 @@ struct Plan {
   config::Presence presence;
   streams::Definitions streams;  // see AddStreams()
   bool has_tenants = false;      // see AddTenants()
+  bool has_lasting_faults = false;
+  std::optional<LinkPattern> pattern;  // of those; nothing: they are random
   Fault fault = Fault::kNone;
 
   static Plan Draw(std::uint64_t seed);
@@ -86,6 +89,10 @@ struct Plan {
   static Plan DrawBridged(std::uint64_t seed);
   // A brief run in which every client has presence.
   static Plan DrawWithPresence(std::uint64_t seed);
+  // A short run on 3, 5 or 9 nodes, after which only a core is healed (LivenessChecker).
+  static Plan DrawLasting(std::uint64_t seed);
+  // Three healthy nodes that get the LinkPattern of that number.
+  static Plan DrawLinkPattern(std::uint64_t seed);
 };
 
 // The same run, mostly with one shard. It begins at the oldest format that is written, and amid its

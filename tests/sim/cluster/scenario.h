@@ -33,6 +33,11 @@ struct Scenario {
   void (*prepare)(Nodes::Options& options) = nullptr;
 };
 
+// For schedules whose dangerous state the probes would end early. Safety must not depend on them.
+inline void OmitLinkProbes(Nodes::Options& options) {
+  options.each.formats = directory::kOldestWrittenFormat;
+}
+
 [[nodiscard]] std::vector<Scenario> LifeScenarios();
 [[nodiscard]] std::vector<Scenario> OwnerScenarios();
 [[nodiscard]] std::vector<Scenario> MessageScenarios();

@@ -206,12 +206,16 @@ std::vector<Scenario> RouteScenarios() {
        3,
        {{Fault::kOutboxWithoutLease, "G6"}},
        OutboxOnNodeDeclaredDown,
-       [](Nodes::Options& options) { options.shards = 3; }},
+       [](Nodes::Options& options) {
+         options.shards = 3;
+         OmitLinkProbes(options);
+       }},
       {"stale-routes-on-node-declared-down",
        "it wins a shard whose outbox has a QoS 2 message for a newer subscription",
        3,
        {{Fault::kOutboxWithoutLease, "G1 lost: subscriber"}},
-       PlayElectionWithStaleRoutes},
+       PlayElectionWithStaleRoutes,
+       OmitLinkProbes},
   };
 }
 

@@ -11,6 +11,7 @@
 #include "broker/store/state/batch.h"
 #include "broker/store/state/entry.h"
 #include "broker/store/state/message_fields.h"
+#include "cluster/life/link_probe.h"
 #include "cluster/life/words.h"
 #include "cluster/wire/group_transport.h"
 #include "cluster/wire/stream_port.h"
@@ -27,6 +28,17 @@ void LeaveOutOfQuestion(Fault fault, peer::Frame& frame) {
   if (fault == Fault::kLinksUntold) question->unreachable.clear();
   if (fault == Fault::kLagUntold) question->applied = question->applied.Next(1000);
   frame.bytes = life::EncodeWord(*word);
+}
+
+void LeaveOutOfProbe(Fault fault, peer::Frame& frame) {
+  life::LinkProbe probe = *life::DecodeLinkProbe(frame.bytes.bytes());
+  if (fault == Fault::kDownUnreported) probe.ended = {};
+  if (fault == Fault::kNoServingSet) probe.states.clear();
+  for (life::LinkState& state : probe.states) {
+    if (fault == Fault::kLinksUntold) state.good_links.set();
+    if (fault == Fault::kPeerDisksLookSlow) state.condition.has_hung_disk = true;
+  }
+  frame.bytes = life::EncodeLinkProbe(probe);
 }
 
 void ReplaceDiskLatency(std::uint32_t latency_ms, peer::Frame& frame) {
@@ -109,6 +121,7 @@ void LeaveOut(Fault fault, peer::Frame& frame) {
       life::DecodeDiskReport(frame.bytes)) {
     frame.bytes = life::EncodeWord(life::DiskReport{life::DecodeDiskReport(frame.bytes)->node});
   }
+  if (frame.kind == life::kProbeFrame) LeaveOutOfProbe(fault, frame);
   if (frame.kind == wire::kLifeFrame) LeaveOutOfQuestion(fault, frame);
   if (frame.kind == wire::kLifeFrame && fault == Fault::kPeerDisksLookSlow)
     ReplaceDiskLatency(UINT32_MAX, frame);

@@ -444,6 +444,8 @@ TEST_F(RequestBodies, RetainedQos0ForASlowLeaderIsBounded_G9) {
   for (int i = 0; i < 4; ++i) EXPECT_EQ(RetainQos0(session::MessageRef(view)), 0U);
   EXPECT_EQ(RetainQos0(session::MessageRef(view)), 1U);
   EXPECT_EQ(RetainQos0(small_), 1U) << "large values do not push out small ones";
+  while (received_bytes_ < 2 * payload.size() && now_ms_ < 100'000) Step();
+  EXPECT_EQ(RetainQos0(session::MessageRef(view)), 1U) << "the leader has made room";
 }
 
 TEST_F(RequestBodies, ANewLeaderGetsWhatWasInTransfer_G1_G4) {

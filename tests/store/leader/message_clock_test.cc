@@ -165,6 +165,24 @@ TEST_F(MessageExpiry, AReplicaThatHasMeasuredTheGapIgnoresAClockThatIsAhead) {
   EXPECT_EQ(TakeRemaining(), (Remaining{{"lasting", 590}}));
 }
 
+TEST_F(MessageExpiry, OfflineQueuesAreSweptAndSoonerOnAFullDisk) {
+  config::Mqtt settings;
+  settings.max_queued_messages = 3000;
+  Start(settings);
+  rig_->End(rig_->Claim("c", {.expiry_s = 3600}));
+  PublishBriefAndLasting();
+  for (int i = 0; i < 2500; ++i) rig_->Publish("many", "m", QoS::k1, false, 5);
+  rig_->Pass(6000);
+  EXPECT_EQ(rig_->queued(), 2502);
+  led().node_store().SetResourcePressure(0, /*is_disk_full=*/true);
+  for (int slice = 0; slice < 20; ++slice) rig_->Pass(10);
+  EXPECT_EQ(rig_->queued(), 1);
+  led().node_store().SetResourcePressure(0, /*is_disk_full=*/false);
+  rig_->Pass(600'000);
+  EXPECT_EQ(rig_->queued(), 0);
+  EXPECT_EQ(rig_->Dropped(session::DropReason::kExpired), 2502U);
+}
+
 TEST_F(MessageExpiry, PagedOutMessagesThatExpiredWhileDownMakeRoom) {
   config::Mqtt settings;
   settings.max_queued_messages = 2;

@@ -10,6 +10,7 @@ import { badge, clientLink, missingNotice, name, reasonText } from '../lib/widge
 const LINKS = new Map([
   ['cluster', () => linkTo('nodes')],
   ['node', () => linkTo('nodes')],
+  ['link', () => linkTo('nodes')],
   ['bridge', (bridge) => linkToItem('bridges', bridge)],
   ['stream', (stream) => linkToItem('streams', stream)],
   ['queue', (queue) => linkToItem('queues', queue)],

@@ -1,0 +1,63 @@
+#include "broker/store/leader/expiry_sweeper.h"
+
+#include <algorithm>
+
+#include "broker/store/leader/queue_dispatcher.h"
+#include "broker/store/leader/session_owners.h"
+
+namespace tern::replica {
+
+void ExpirySweeper::BecomeLeader() {
+  swept_ms_ = context_.now_ms;
+  is_entry_pending_ = false;
+}
+
+std::int64_t ExpirySweeper::GetNextDeadline() const {
+  constexpr std::int64_t kSlicePauseMs = 10;
+  constexpr std::int64_t kPassPauseMs = 300'000;
+  constexpr std::int64_t kFullDiskPassPauseMs = 1000;
+  if (context_.state->totals().expiring == 0 || is_entry_pending_) return INT64_MAX;
+  if (!client_id_.empty()) return swept_ms_ + kSlicePauseMs;
+  return swept_ms_ + (context_.node.is_disk_full ? kFullDiskPassPauseMs : kPassPauseMs);
+}
+
+void ExpirySweeper::MaybeSweep() {
+  if (context_.now_ms < GetNextDeadline()) return;
+  swept_ms_ = context_.now_ms;
+  Slice slice(DivideSlice(kSliceItems, context_.node.map.shards));
+  AcknowledgeEntry entry;
+  const auto& records = context_.state->sessions().all();
+  auto next = records.lower_bound(client_id_);
+  for (; next != records.end() && !slice.spent(); ++next) {
+    if (!next->second->connected() && !SweepQueue(*next->second, slice, entry)) break;
+    sequence_ = 0;
+    slice.Spend(1);
+  }
+  client_id_ = next == records.end() ? std::string_view() : next->first;
+  if (entry.items.empty()) return;
+  is_entry_pending_ = true;
+  proposals_.Add(entry, BarrierProposal{[this, entry] { OnApplied(entry); }});
+}
+
+// The dispatcher keeps the count of queued messages.
+void ExpirySweeper::OnApplied(const AcknowledgeEntry& entry) {
+  is_entry_pending_ = false;
+  for (const AcknowledgeEntry::Item& item : entry.items) {
+    if (LedSession* const session = owners_.Find(item.session)) dispatcher_.Touch(*session);
+  }
+}
+
+bool ExpirySweeper::SweepQueue(const SessionRecord& record, Slice& slice, AcknowledgeEntry& entry) {
+  auto at = record.queue.messages().LowerBound(std::max(sequence_, record.queue.sent_up_to() + 1));
+  for (; at && !slice.spent(); ++at) {
+    slice.Spend(1);
+    sequence_ = at->sequence + 1;
+    if (at->received || at->expires_at_ms > context_.message_ms) continue;
+    entry.items.push_back({record.id, at->sequence, AcknowledgeEntry::What::kExpired});
+    context_.RecordDrop(record.client_id, session::DropReason::kExpired,
+                        at->message ? at->message->view().topic : std::string_view());
+  }
+  return !at;
+}
+
+}  // namespace tern::replica
