@@ -27,6 +27,7 @@ import argparse
 import concurrent.futures
 import contextlib
 import itertools
+import math
 import os
 import pathlib
 import re
@@ -434,6 +435,11 @@ class Case(unittest.TestCase):
         self.addCleanup(broker.cleanup)
         self.addCleanup(broker.stop)
         return broker
+
+    def assert_expiry(self, packet, interval_s, begin, waited_s=0):
+        """The expiry interval has lost at least `waited_s`, and at most the time since `begin`, rounded up."""
+        self.assertLessEqual(packet.prop("message_expiry"), interval_s - waited_s)
+        self.assertGreaterEqual(packet.prop("message_expiry"), interval_s - math.ceil(time.monotonic() - begin))
 
     def expect_refused(self, client, *reasons):
         """The CONNACK has one of the codes, session present 0, and the connection ends. Returns the CONNACK."""

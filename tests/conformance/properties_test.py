@@ -95,10 +95,11 @@ class Expiry(harness.Case):
         for client in (away, live):
             client.subscribe((self.topic(), 1))
         away.disconnect()
+        begin = time.monotonic()
         publisher.publish(self.topic(), "x", 1, props={"message_expiry": 10})
-        self.assertIn(live.message().prop("message_expiry"), (9, 10))
+        self.assert_expiry(live.message(), 10, begin)
         time.sleep(2.1)
-        self.assertIn(self.durable(v, client_id).message().prop("message_expiry"), (7, 8))
+        self.assert_expiry(self.durable(v, client_id).message(), 10, begin, waited_s=2)
 
     @shows(v5="3.3.2-5")
     def an_expired_copy_is_deleted(self, v):

@@ -222,12 +222,13 @@ class RetainHandling(harness.Case):
     def a_stored_message_expires(self, v):
         publisher = self.connect(v)
         publisher.publish(self.topic("short"), "x", 1, retain=True, props={"message_expiry": 1})
+        begin = time.monotonic()
         publisher.publish(self.topic("long"), "y", 1, retain=True, props={"message_expiry": 100})
         time.sleep(2.1)
         client = self.connect(v)
         client.subscribe((self.topic("+"), 1))
         packet = client.message(payload=b"y", retain=True)
-        self.assertIn(packet.prop("message_expiry"), (97, 98))
+        self.assert_expiry(packet, 100, begin, waited_s=2)
         client.expect_nothing(via=publisher)
 
 

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """Shared subscriptions: section 4.8.2 of 5.0, which we offer to 3.1.1 clients as well."""
 
+import select
+
 import wire
 import harness
 from harness import shows, mosquitto_deviates
@@ -90,7 +92,7 @@ class Shared(harness.Case):
         for member in members:
             member.subscribe((f"$share/g/{self.topic()}", 2))
         publisher.publish(self.topic(), "x", 2)
-        chosen = next(index for index in (0, 1) if self.got_one(members[index]))
+        chosen = self.await_receiver(members)
         packet = members[chosen].message(answer=False)
         members[chosen].drop()
         other = members[1 - chosen]
@@ -99,13 +101,12 @@ class Shared(harness.Case):
         again.message(payload=b"x", qos=2, dup=True, packet_id=packet.packet_id)
         again.expect_nothing(via=publisher, qos=2)
 
-    @staticmethod
-    def got_one(member):
-        try:
-            member.pending.append(member.receive(timeout=0.3))
-            return True
-        except TimeoutError:
-            return False
+    def await_receiver(self, members):
+        """Returns the index of the member that has something to read."""
+        sockets = [member.socket for member in members]
+        readable = select.select(sockets, [], [], harness.DEADLINE_S)[0]
+        self.assertEqual(len(readable), 1)
+        return sockets.index(readable[0])
 
     @shows(v5="4.8.2-4")
     def the_same_holds_between_pubrec_and_pubcomp(self, v):
@@ -130,7 +131,7 @@ class Shared(harness.Case):
         publisher, members = self.connect(v), self.group(v, 2, qos=2)
         for qos, kind in ((1, "PUBACK"), (2, "PUBREC")):
             publisher.publish(self.topic(), "x", qos)
-            chosen = next(index for index in (0, 1) if self.got_one(members[index]))
+            chosen = self.await_receiver(members)
             packet = members[chosen].message(answer=False)
             members[chosen].send_ack(kind, packet.packet_id, 0x80)
             members[chosen].ping()

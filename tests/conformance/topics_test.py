@@ -108,11 +108,13 @@ class Filters(harness.Case):
         client.send(wire.subscribe(v, 1, [("", 0)]))
         self.refused_or(v, client, 0x8F, 0x82, 0x81)
         client = self.connect(v)
-        client.subscribe("/", self.topic(" "))  # one character is enough, also a blank or a lone slash
-        client.publish("/", "x")
-        client.message(topic="/")
+        client.subscribe(self.topic(" "))  # one character is enough, also a blank or a lone slash
         client.publish(self.topic(" "), "x")
         client.message(topic=self.topic(" "))
+        client.subscribe("/")
+        client.publish("/", self.unique)
+        while client.message(topic="/").payload != self.unique.encode():
+            pass  # The test of the other version publishes to this topic too.
 
     @shows(v3="4.7.3-2", v5="4.7.3-2")
     def no_null_character(self, v):

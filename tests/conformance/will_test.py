@@ -197,13 +197,14 @@ class Wills5(harness.Case):
         will = self.will(payload_format=1, content_type="text/plain", response_topic="r/t", correlation_data=b"\x00\x01",
                          message_expiry=100, will_delay=0)
         will["props"] = list(will["props"].items()) + [("user_property", pair) for pair in users]
+        begin = time.monotonic()
         self.connect(v, will=will).drop()
         packet = watcher.message(payload=b"gone")
         self.assertEqual(packet.prop("payload_format"), 1)
         self.assertEqual(packet.prop("content_type"), "text/plain")
         self.assertEqual(packet.prop("response_topic"), "r/t")
         self.assertEqual(packet.prop("correlation_data"), b"\x00\x01")
-        self.assertIn(packet.prop("message_expiry"), (99, 100))
+        self.assert_expiry(packet, 100, begin)
         self.assertEqual(packet.all("user_property"), users)
         self.assertIsNone(packet.prop("will_delay"))
 
