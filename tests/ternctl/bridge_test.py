@@ -352,6 +352,7 @@ class ThreeNodes(BridgeTest):
 
     def test_a_bridge_that_no_node_runs_speaks_of_all_nodes(self):
         with Cluster(2, {"bridges": [define_bridge(free_port())], "cluster.shards": 1}) as nodes:
+            self.await_queueing(nodes[0])
             for name in ("tern-0", "tern-1"):
                 wait_for(lambda: ask(nodes[0], "POST", f"/cluster/members/{name}/drain", {"force": True})[0] == 200, "a drain")
             self.await_bridge(nodes[0], "the reason", lambda bridge: bridge["last_error"] == "all nodes are drained")
