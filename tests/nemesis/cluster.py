@@ -137,7 +137,8 @@ class Front:
 
     def __init__(self, cluster):
         self._proxy = haproxy.HAProxy([node.process for node in cluster.nodes],
-                                      cluster.network and [place.name for place in cluster.network.places])
+                                      cluster.network and [place.name for place in cluster.network.places],
+                                      check_timeout="200ms")
         self.port = self._proxy.port
         self._world = cluster.world
 

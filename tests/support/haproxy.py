@@ -18,6 +18,7 @@ global
 defaults
     mode tcp
     timeout connect 1s
+    timeout check {check_timeout}
     timeout client 1h
     timeout server 1h
     retries 3
@@ -41,9 +42,10 @@ def program():
 
 
 class HAProxy:
-    """brokers: BrokerProcesses that have their ports; namespaces: the name of each one's network namespace, if they have such."""
+    """brokers: BrokerProcesses that have their ports; namespaces: the name of each one's network namespace, if they have such.
+    check_timeout: a node that twice takes longer to answer a health check loses its clients."""
 
-    def __init__(self, brokers, namespaces=None):
+    def __init__(self, brokers, namespaces=None, check_timeout="5s"):
         self.port = free_port()
         self.folder = tempfile.mkdtemp(prefix="ternmq-haproxy-")
         self.log_path = os.path.join(self.folder, "log")
@@ -53,7 +55,7 @@ class HAProxy:
         checks = "\n".join(re.findall(r"^ +(?:option httpchk|http-check) .*", _SHIPPED.read_text(), re.MULTILINE))
         path = os.path.join(self.folder, "haproxy.cfg")
         with open(path, "w", encoding="utf-8") as file:
-            file.write(_CONFIGURATION.format(port=self.port, checks=checks, servers=servers))
+            file.write(_CONFIGURATION.format(port=self.port, checks=checks, check_timeout=check_timeout, servers=servers))
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen([program(), "-db", "-f", path], stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=log, start_new_session=True, preexec_fn=die_with_parent)
