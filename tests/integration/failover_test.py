@@ -94,6 +94,7 @@ class FailoverTest(unittest.TestCase):
             before = [node.metric("ternmq_connections") for node in nodes]
             publisher = Connected(proxy.port)
             self.addCleanup(publisher.close)
+            wait_for(lambda: publisher.connections, "the publisher's CONNACK", 30)
             behind = wait_for(lambda: newcomer(nodes, before), "the publisher to be connected somewhere")
 
             infos = []

@@ -56,7 +56,7 @@ class Cluster:
             for node in self.nodes:
                 node.start(ready=False)
             for node in self.nodes:
-                node.await_ready()
+                node.await_ready(60)
         except BaseException:
             self.__exit__(*sys.exc_info())
             raise
