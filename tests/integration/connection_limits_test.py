@@ -17,8 +17,8 @@ class Times(LimitTest):
             client.disconnect()
         wait_for(lambda: self.broker.metric("ternmq_connections") == 0, "these connections to be gone")
         with self.counts(DISCONNECTED, 1):
-            client = self.client(keepalive=0)  # told 2, so 3 s without a packet end it
             begin = time.monotonic()
+            client = self.client(keepalive=0)  # told 2, so 3 s without a packet end it
             client.expect_closed(0x8D, deadline_s=8)
             self.assertGreater(time.monotonic() - begin, 2.5)
 

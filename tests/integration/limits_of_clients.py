@@ -177,9 +177,9 @@ def delay_connect(test):
     whole = connect_packet(unique(), 5)
     for sent in (b"", whole[:1], whole[:-1]):
         with test.counts(DISCONNECTED, 1):
+            begin = time.monotonic()
             client = test.client(connect=False)
             client.send(sent)
-            begin = time.monotonic()
             client.expect_closed(deadline_s=5)
             test.assertGreater(time.monotonic() - begin, 0.3, f"after {len(sent)} bytes")
     test.assertEqual(healthy.ping(), [], "the timeout ends with CONNECT")
