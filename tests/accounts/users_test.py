@@ -1,14 +1,10 @@
 """Run-time users, roles and bans, through ternctl and the API, on one node and on a cluster."""
 
-import contextlib
-import ctypes
 import json
 import os
-import pathlib
 import signal
 import sys
 import tempfile
-import unittest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "..", "ternctl"), os.path.join(HERE, "..", "integration")]
@@ -17,27 +13,11 @@ from harness import OwnBrokerTest, main, needs, run, wait_for  # noqa: E402
 from raw_client import CONNACK, RawClient, connect_packet, unique  # noqa: E402
 from support.admin_port import ask  # noqa: E402
 from support.cluster import Cluster, cluster_settings, leading, newcomer_settings  # noqa: E402
+from support.hung_thread import stop_thread  # noqa: E402
 from ternctl_test import ternctl  # noqa: E402
 
 BAD_LOGIN, NOT_AUTHORIZED, BANNED = 0x86, 0x87, 0x8A
 CLOSED = {"auth.allow_anonymous": False, "cluster.shards": 2}
-
-
-@contextlib.contextmanager
-def stall_reactor(broker):
-    """Stops one reactor's thread. The others run, so the node keeps its lease."""
-    seize, interrupt, detach, wait_all = 0x4206, 0x4207, 17, 0x40000000
-    ptrace = ctypes.CDLL(None).ptrace
-    names = pathlib.Path(f"/proc/{broker.process.pid}/task").glob("*/comm")
-    thread = next(int(name.parent.name) for name in names if name.read_text().startswith("reactor"))
-    if ptrace(seize, thread, None, None) != 0:
-        raise unittest.SkipTest("ptrace is not permitted")
-    try:
-        ptrace(interrupt, thread, None, None)
-        os.waitpid(thread, wait_all)
-        yield
-    finally:
-        ptrace(detach, thread, None, None)
 
 
 class UsersCase(OwnBrokerTest):
@@ -333,7 +313,7 @@ class SeveralNodes(UsersCase):
             slow = next(node for node in nodes if node is not leader)
             self.add_user(leader, "ann")
             client = self.connect(slow, "ann")
-            with stall_reactor(slow):
+            with stop_thread(slow, "reactor-.*"):  # The other threads run, so the node keeps its lease.
                 error = self.ctl(leader, "user", "disable", "ann", code=1)
             self.assertRegex(error, f"committed as revision 2 and need not be repeated, .* on {slow.settings['node.name']};")
             client.expect_closed(NOT_AUTHORIZED)

@@ -1,10 +1,8 @@
 """A node to which no client can connect is not ready, says why, and is ready again when the cause is gone."""
 
 import contextlib
-import ctypes
 import json
 import os
-import pathlib
 import sys
 import tempfile
 import unittest
@@ -15,34 +13,17 @@ from support.admin_port import ask
 from support.broker_process import BrokerProcess
 from support.certificates import Authority, openssl
 from support.cluster import Cluster
+from support.hung_thread import stop_thread
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "nemesis"))
 
 from faulty_disk import FaultyDisk  # noqa: E402
 
-PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
-WAIT_ALL = 0x40000000
 SMALL = {"cluster.shards": 1, "node.threads": 1}
 
 
 @ternmq_only
 class Readiness(OwnBrokerTest):
-    @contextlib.contextmanager
-    def hang(self, node, name):
-        """Stops one thread of the node."""
-        tasks = pathlib.Path(f"/proc/{node.process.pid}/task")
-        found = wait_for(lambda: [task for task in tasks.iterdir() if (task / "comm").read_text() == name + "\n"], name)
-        thread = int(found[0].name)
-        ptrace = ctypes.CDLL(None).ptrace
-        if ptrace(PTRACE_SEIZE, thread, None, None) != 0:
-            self.skipTest("ptrace is not permitted")
-        ptrace(PTRACE_INTERRUPT, thread, None, None)
-        os.waitpid(thread, WAIT_ALL)
-        try:
-            yield
-        finally:
-            ptrace(PTRACE_DETACH, thread, None, None)
-
     def await_unready(self, node, words):
         wait_for(lambda: words in node.get("/readyz")[1], f"/readyz to say '{words}'", 60, 0.25)
         self.assertEqual((node.get("/readyz")[0], node.metric("ternmq_ready")), (503, 0))
@@ -56,7 +37,7 @@ class Readiness(OwnBrokerTest):
         nodes = {name: self.start(SMALL) for name in ("reactor-0", "store", "acceptor")}
         with contextlib.ExitStack() as stack:
             for name, node in nodes.items():
-                stack.enter_context(self.hang(node, name))
+                stack.enter_context(stop_thread(node, name))
             for name, node in nodes.items():
                 self.await_unready(node, name)
                 self.assertIn(name, ask(node, "GET", "/cluster/status")[1]["nodes"][0]["not_ready"])

@@ -1,8 +1,9 @@
-"""Makes the first shard thread of a BrokerProcess hang, while its other threads run."""
+"""Makes one thread of a BrokerProcess hang, while its other threads run."""
 
 import contextlib
 import ctypes
 import os
+import re
 import unittest
 from pathlib import Path
 
@@ -15,10 +16,23 @@ EPOLL_WAITS = {"x86_64": ("232", "281"), "aarch64": ("22",)}.get(os.uname().mach
 libc = ctypes.CDLL(None)
 
 
-@contextlib.contextmanager
+def find_thread(node, name):
+    """Returns the folder in /proc of the first thread that matches the pattern `name`. Others may end during the search."""
+    for task in Path(f"/proc/{node.process.pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            if re.fullmatch(name, (task / "comm").read_text().strip()):
+                return task
+    return None
+
+
 def stop_store_thread(node):
+    return stop_thread(node, "store")
+
+
+@contextlib.contextmanager
+def stop_thread(node, name):
     """Stops it in epoll_wait, where it holds no lock that other threads need."""
-    task = next(task for task in Path(f"/proc/{node.process.pid}/task").iterdir() if (task / "comm").read_text() == "store\n")
+    task = wait_for(lambda: find_thread(node, name), f"the {name} thread")
     thread = int(task.name)
 
     def try_stop():
@@ -32,7 +46,7 @@ def stop_store_thread(node):
         return False
 
     try:
-        wait_for(try_stop, "the store thread to sleep", DEADLINE_S)
+        wait_for(try_stop, f"the {name} thread to sleep", DEADLINE_S)
         yield
     finally:
         if libc.ptrace(PTRACE_DETACH, thread, None, None) != 0:
