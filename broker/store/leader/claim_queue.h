@@ -17,13 +17,9 @@ class ClaimQueue {
   // `length` outlives it.
   explicit ClaimQueue(Gauge& length) : length_(length) {}
 
-  void Push(session::ClaimRequest request) {
-    Drop(request.connection);
-    numbers_[request.connection] = ++last_;
-    claims_.emplace_hint(claims_.end(), last_, std::move(request));
-    length_.Add(1);
-  }
-  // The oldest; there is one.
+  void Push(session::ClaimRequest request) { Insert(++last_, std::move(request)); }
+  void PushFront(session::ClaimRequest request) { Insert(-(++last_), std::move(request)); }
+  // The first; there is one.
   [[nodiscard]] session::ClaimRequest Pop() {
     session::ClaimRequest request = std::move(claims_.begin()->second);
     Drop(request.connection);
@@ -45,17 +41,24 @@ class ClaimQueue {
   }
 
   [[nodiscard]] bool empty() const { return claims_.empty(); }
-  // Claims are numbered as they come, from 1.
-  [[nodiscard]] std::uint64_t last() const { return last_; }
-  [[nodiscard]] bool IsThrough(std::uint64_t number) const {
+  // Claims are numbered in the order of the queue.
+  [[nodiscard]] std::int64_t last() const { return last_; }
+  [[nodiscard]] bool IsThrough(std::int64_t number) const {
     return empty() || claims_.begin()->first > number;
   }
 
  private:
+  void Insert(std::int64_t number, session::ClaimRequest request) {
+    Drop(request.connection);
+    numbers_[request.connection] = number;
+    claims_.emplace_hint(claims_.end(), number, std::move(request));
+    length_.Add(1);
+  }
+
   Gauge& length_;
-  std::map<std::uint64_t, session::ClaimRequest> claims_;  // by number
-  std::unordered_map<net::ConnectionHandle, std::uint64_t> numbers_;
-  std::uint64_t last_ = 0;
+  std::map<std::int64_t, session::ClaimRequest> claims_;  // by number
+  std::unordered_map<net::ConnectionHandle, std::int64_t> numbers_;
+  std::int64_t last_ = 0;
 };
 
 }  // namespace tern::replica

@@ -3,6 +3,15 @@
 #include <algorithm>
 
 namespace tern::replica {
+namespace {
+
+bool IsClaimLogged(const LeaderContext& context, const session::ClaimRequest& request) {
+  const SessionRecord* record = context.state->sessions().FindClient(request.client_id);
+  return record != nullptr && record->connection == ConnectionId(request.connection.raw()) &&
+         record->incarnation == context.node.nodes.Of(request.connection);
+}
+
+}  // namespace
 
 LedSession* SessionGate::FindSession(net::ConnectionHandle connection) const {
   const LedClient* client = context_.owners.Find(connection);
@@ -90,6 +99,11 @@ void SessionGate::TakeEarlyRequests() {
 
 void SessionGate::Claim(session::ClaimRequest request) {
   if (queued_claims_.empty() && CanTakeClaim()) return TakeClaim(std::move(request));
+  // The previous leader has logged this claim and not answered it. If a rival went first, it would
+  // publish the will, and this claim would then install it again (G6).
+  if (!is_open_ && IsClaimLogged(context_, request)) {
+    return queued_claims_.PushFront(std::move(request));
+  }
   queued_claims_.Push(std::move(request));
 }
 

@@ -73,7 +73,7 @@ class SessionGate {
   ClaimQueue queued_claims_{context_.store_counters.claims_queued};
   std::size_t claims_in_turn_ = 0;
   // The last claim that came before the gate opened, until it has been taken.
-  std::optional<std::uint64_t> last_early_claim_;
+  std::optional<std::int64_t> last_early_claim_;
   Waiting<session::Subscription> early_subscribes_;
   Waiting<std::string> early_unsubscribes_;
 };

@@ -45,6 +45,17 @@ class Failover : public testing::Test {
     message.qos = QoS::k2;
     rig().store().ReceiveQos2({connection, 0}, 7, message, {}, {connection, 1});
   }
+  void ClaimWithWill(ConnectionHandle connection) {
+    mqtt::MessageView message;
+    message.topic = "will";
+    message.qos = QoS::k2;
+    session::ClaimRequest claim;
+    claim.connection = connection;
+    claim.client_id = SharedText("mortal");
+    claim.clean_start = true;
+    claim.will = session::Will{session::MessageRef(message), 0, {}};
+    rig().store().Claim(std::move(claim));
+  }
   static std::vector<std::string> Payloads(const std::vector<Delivered>& deliveries) {
     std::vector<std::string> payloads;
     for (const Delivered& each : deliveries) payloads.push_back(each.payload);
@@ -268,6 +279,46 @@ TEST_F(Failover, AWillFiresOnceAndOnlyForWhoDied_G6) {
       EXPECT_EQ(rig().TakeDeliveries(watcher).size(), clean ? 0U : 1U);
     }
   }
+}
+
+// The client gets no CONNACK and tries another node, which reaches the next leader first.
+TEST_F(Failover, AClaimThatIsRepeatedBehindANewerOneFiresItsWillOnce_G6) {
+  const ConnectionHandle older(0, 98, 1);
+  const ConnectionHandle newer(0, 99, 1);
+  NewRig();
+  rig().End(Subscriber("watcher", "will", QoS::k2));
+  ClaimWithWill(older);
+  proxied().ApplyUnheard();
+  // One proxy would keep the order of the claims, so the test repeats them itself.
+  proxied().ForgetClients();
+  proxied().StepDown();
+  proxied().BecomeLeader();
+  proxied().Settle();
+  ClaimWithWill(newer);
+  ClaimWithWill(older);
+  for (std::uint32_t shard = 0; shard < ProxiedStore::kShards; ++shard) {
+    proxied().leader(shard).FinishFailover();
+  }
+  EXPECT_EQ(rig().queued(), 0) << "no connection has ended";
+  EXPECT_TRUE(rig().taken_over(older));
+  EXPECT_FALSE(rig().taken_over(newer));
+  rig().End(newer, /*publish_will=*/false);
+  rig().End(older);
+  EXPECT_EQ(rig().queued(), 1);
+}
+
+TEST_F(Failover, AClaimThatIsRepeatedWithItsEndFiresItsWillOnce_G6) {
+  NewRig();
+  rig().End(Subscriber("watcher", "will", QoS::k2));
+  session::EndRequest end;
+  end.connection = ConnectionHandle(0, 99, 1);
+  end.publish_will = true;
+  ClaimWithWill(end.connection);
+  rig().store().End(end);
+  proxied().ApplyUnheard();
+  proxied().FailOver();
+  EXPECT_EQ(rig().queued(), 1);
+  EXPECT_TRUE(rig().ended(end.connection));
 }
 
 TEST_F(Failover, TheClientsOfADeadNodeAreGoneAndTheirWillsFire_G6) {
