@@ -12,6 +12,7 @@ tern_test(routing
     keyed_hash_test.cc
     local_members_test.cc
     local_subscribers_test.cc
+    node_pool_test.cc
     pointer_table_test.cc
     random_topics.cc
     retained_model_test.cc
