@@ -73,6 +73,15 @@ class Resources(LimitTest):
         client.close()
         wait_for(lambda: self.broker.anonymous_bytes() < idle + (16 << 20), "the memory to be returned", 30)
 
+    def test_an_ended_session_returns_its_memory_while_clients_are_rejected(self):
+        idle = self.start().anonymous_bytes()
+        client = self.client(props={"session_expiry_interval": 1})
+        for batch in range(50):  # 10 MB of filters, without a retained replay, whose log entries would follow the end
+            client.subscribe(*(f"{batch}/{number:02000}" for number in range(100)), options=0x20)
+        self.reload({"node.memory": "1MiB"})
+        client.close()
+        wait_for(lambda: self.broker.anonymous_bytes() < idle + (8 << 20), "the memory to be returned", 60)
+
 
 @ternmq_only
 class Pause(LimitTest):

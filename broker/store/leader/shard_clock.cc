@@ -48,7 +48,8 @@ std::int64_t ShardClock::MessageLoopTime(std::uint64_t message_ms) const {
 
 std::uint64_t ShardClock::GetFirstExpiryMs() const {
   const std::uint64_t retained_ms = context_.state->retained().NextDeadlineMs();
-  const std::uint64_t sessions_ms = context_.state->sessions().NextDeadlineMs();
+  const std::uint64_t sessions_ms = std::min(context_.state->sessions().NextDeadlineMs(),
+                                             context_.state->floors().NextDeadlineMs());
   if (retained_ms == kNeverMs) return sessions_ms;
   const std::uint64_t due_ms = retained_ms + kRetainedSlackMs;
   return std::min(sessions_ms, due_ms - std::min(due_ms, message_clock_.downtime_ms()));

@@ -4,6 +4,7 @@
 
 #include "broker/store/state/floor_fields.h"
 #include "broker/store/state/rows.h"
+#include "broker/store/state/shard_time.h"
 #include "storage/table/keys.h"
 
 namespace tern::replica {
@@ -18,6 +19,11 @@ std::size_t LoggedFloors::Add(SessionId session, const session::RetainedFloor& f
   std::size_t evicted = 0;
   for (; bytes_ > kBytesMax; ++evicted) EraseOldest();
   return evicted;
+}
+
+std::uint64_t LoggedFloors::NextDeadlineMs() const {
+  constexpr std::size_t kIdleBytesMax = std::size_t{32} << 10U;
+  return bytes_ > kIdleBytesMax ? records_.back().expires_at_ms : kNeverMs;
 }
 
 std::size_t LoggedFloors::CountBytes(const Record& record) {

@@ -42,6 +42,8 @@ class LoggedFloors {
   void Expire(std::uint64_t now_ms) {
     while (!records_.empty() && records_.front().expires_at_ms <= now_ms) EraseOldest();
   }
+  // When an idle shard should log an entry to free the records. kNeverMs if they are too few.
+  [[nodiscard]] std::uint64_t NextDeadlineMs() const;
 
   // Oldest first.
   [[nodiscard]] const std::deque<Record>& records() const { return records_; }

@@ -130,7 +130,7 @@ void Shard::SessionEnded(SessionRecord& record) {
     }
   }
   applied_->session_ended += lost;
-  applied_->ended.push_back({record.id, record.client_id, std::move(record.subscriptions), lost});
+  applied_->ended.push_back({record.id, record.client_id, lost});
 }
 
 // ---- Subscriptions ----------------------------------------------------------------------------

@@ -46,11 +46,10 @@ struct ShardLimits {
   std::uint32_t sections = 1;
 };
 
-// A session that has ended, with what the leader has to take out of the index.
+// A session that has ended. It must stay small: an idle shard keeps it until its next entry.
 struct EndedSession {
   SessionId session;
   std::string client_id;
-  KeptSubscriptions subscriptions;
   std::uint64_t lost = 0;  // queued messages
 };
 

@@ -97,6 +97,16 @@ TEST_F(RetainedOrder, ACopyWithoutAVersionIsFollowedByTheLaterOnes_G7) {
   EXPECT_THAT(rig().Drain(connection), ElementsAre("second", "first", "second"));
 }
 
+TEST_F(RetainedOrder, AnIdleShardFreesExpiredFloors_G9) {
+  StoreValue("v");
+  Subscribe(LedStore::MakeNameInShard("c", 0), std::string(60'000, 'f') + "/#");
+  const auto& records = led().view().OfShard(0).state().floors().records();
+  rig().Pass(session::kFloorKeepMs - 1000);
+  EXPECT_EQ(records.size(), 1U);
+  rig().Pass(2000);
+  EXPECT_TRUE(records.empty());
+}
+
 TEST_F(RetainedOrder, TheNextLeaderHasTheFloor_G7) {
   const RetainedVersion deleted = StoreValue("deleted");
   StoreValue("");

@@ -207,7 +207,6 @@ TEST_F(ShardTest, ASessionIsResumedByItsUserOnly) {
   ASSERT_EQ(other.ended.size(), 1u);
   EXPECT_EQ(other.ended[0].session, session);
   EXPECT_EQ(other.ended[0].client_id, "c");
-  EXPECT_TRUE(other.ended[0].subscriptions.contains("a"));
   EXPECT_TRUE(shard_.sessions().FindClient("c")->subscriptions.empty());
 }
 
