@@ -51,9 +51,16 @@ class ServingSetSearch {
     });
   }
 
+  [[nodiscard]] bool IsSteady(NodeSet nodes) const {
+    for (std::size_t node = 0; node < kNodesMax; ++node) {
+      if (nodes[node] && (nodes & graph_.unsteady_links[node]).any()) return false;
+    }
+    return true;
+  }
+
   [[nodiscard]] auto Rate(NodeSet nodes) const {
     nodes &= ~graph_.hung_disks;
-    return std::tuple(HoldsQuorums(nodes, next_groups_), (nodes & servers_).any(),
+    return std::tuple(HoldsQuorums(nodes, next_groups_), (nodes & servers_).any(), IsSteady(nodes),
                       (nodes & servers_ & up_).count(), (nodes & up_).count(),
                       (nodes & leader_).any(), nodes.count(), (~nodes).to_ulong());
   }

@@ -19,6 +19,8 @@ constexpr std::uint64_t kFirstTrialMs = 3000;
 constexpr std::uint32_t kFlappingFailures = 3;
 constexpr std::uint64_t kLinkProbationMs = 10'000;
 constexpr std::uint64_t kFailureMemoryMs = 30'000;
+constexpr std::uint64_t kLinkPauseMs = 900;
+constexpr std::uint64_t kPauseMemoryMs = 25'000;
 
 std::size_t GetLaneIndex(peer::LaneClass lane) {
   return static_cast<std::size_t>(lane) - 1;
@@ -47,6 +49,16 @@ void LinkHealth::RecordTraffic(const peer::LaneReport& lane, std::uint64_t now_m
 void LinkHealth::Extend(peer::LaneClass lane, std::uint64_t now_ms) {
   lanes_.at(GetLaneIndex(lane)).due_ms =
       now_ms + (lane == peer::LaneClass::kConfirm ? kHeartbeatLaneLateMs : kDataLaneLateMs);
+  if (lane != peer::LaneClass::kConfirm) return;
+  if (heartbeat_ms_ != 0 && now_ms >= heartbeat_ms_ + kLinkPauseMs) {
+    pauses_ = now_ms < paused_ms_ + kPauseMemoryMs ? pauses_ + 1 : 1;
+    paused_ms_ = now_ms;
+  }
+  heartbeat_ms_ = now_ms;
+}
+
+bool LinkHealth::IsUnsteady(std::uint64_t now_ms) const {
+  return pauses_ >= kFlappingFailures && now_ms < paused_ms_ + kPauseMemoryMs;
 }
 
 void LinkHealth::RecordBreak(std::uint64_t now_ms) {

@@ -35,6 +35,8 @@ class LinkHealth {
 
   [[nodiscard]] bool is_good() const { return state_ == State::kGood || state_ == State::kFailing; }
   [[nodiscard]] bool is_bad() const { return state_ == State::kBad; }
+  // It pauses every few seconds. That can cost leases, but a busy peer looks the same.
+  [[nodiscard]] bool IsUnsteady(std::uint64_t now_ms) const;
   [[nodiscard]] bool wants_padding() const { return wants_padding_; }
   [[nodiscard]] bool NeedsTraffic(std::uint64_t now_ms) const;
   // Why the link is bad although the peer has been heard for a while; otherwise empty.
@@ -59,6 +61,9 @@ class LinkHealth {
   std::uint64_t counted_ms_ = 0;      // when failures_ last rose
   std::uint32_t failures_ = 0;        // in quick succession
   std::uint64_t first_heard_ms_ = 0;  // since it was last good; 0: not at all
+  std::uint64_t heartbeat_ms_ = 0;    // when the heartbeat lane last worked
+  std::uint64_t paused_ms_ = 0;       // when its last pause ended
+  std::uint32_t pauses_ = 0;          // in quick succession
 };
 
 }  // namespace tern::life

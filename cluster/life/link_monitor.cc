@@ -62,10 +62,11 @@ void LinkMonitor::Turn(const DirectoryView& view, const NodeCondition& condition
   received_.clear();
   if (!is_active_) return;
   ReadTraffic();
-  const directory::NodeSet good_links = JudgeLinks();
   LinkState& own = states_[self_];
-  const bool has_news = own.good_links != good_links || own.condition != condition;
-  if (has_news) own = {self_, own.version + 1, good_links, condition};
+  LinkState current{.node = self_, .version = own.version, .condition = condition};
+  JudgeLinks(current);
+  const bool has_news = std::exchange(own, current) != current;
+  if (has_news) ++own.version;
   if (has_news || has_changed_ || leader_ != view.leader || voters_ != view.voters)
     UpdateServingSet(view);
   if (connectivity_.serving_set) had_serving_set_ms_ = now_ms_;
@@ -129,12 +130,12 @@ void LinkMonitor::ReadTraffic() {
   }
 }
 
-directory::NodeSet LinkMonitor::JudgeLinks() {
+void LinkMonitor::JudgeLinks(LinkState& own) {
   const bool is_needed = now_ms_ >= had_serving_set_ms_ + kProbeRoundMs;
-  directory::NodeSet good_links;
   for (auto& [name, peer] : peers_) {
     peer.health.Update(is_needed, now_ms_);
-    good_links[directory::PlaceOf(peer.id)] = peer.health.is_good();
+    own.good_links[directory::PlaceOf(peer.id)] = peer.health.is_good();
+    own.unsteady_links[directory::PlaceOf(peer.id)] = peer.health.IsUnsteady(now_ms_);
     const std::string_view reason = peer.health.Diagnose(now_ms_);
     if (!reason.empty() && !std::exchange(peer.has_warned, true)) {
       log::Warn("the link to a peer is bad; check the network between the two nodes, and its MTU",
@@ -143,7 +144,6 @@ directory::NodeSet LinkMonitor::JudgeLinks() {
       log::Info("the link to a peer is good again", {{"peer", name}});
     }
   }
-  return good_links;
 }
 
 // The state of a node that has fallen silent stays, because a link needs the word of both ends.
@@ -157,6 +157,7 @@ void LinkMonitor::UpdateServingSet(const DirectoryView& view) {
     const std::uint32_t place = directory::PlaceOf(id);
     graph.running[place] = !state.condition.has_hung_thread;
     graph.hung_disks[place] = state.condition.has_hung_disk;
+    graph.unsteady_links[place] = state.unsteady_links;
     leased[place] = state.condition.has_lease;
     for (const auto& [other_id, other] : states_) {
       const std::uint32_t to = directory::PlaceOf(other_id);

@@ -58,7 +58,7 @@ class LinkMonitor final : private peer::Owner {
   void ReadProbes(const peer::Batch& batch);
   void ReadTraffic();
   // Returns the good ones.
-  directory::NodeSet JudgeLinks();
+  void JudgeLinks(LinkState& own);
   void UpdateServingSet(const DirectoryView& view);
   void UpdateQuarantine();
   void SendProbes(const std::string& name, PeerState& peer, bool has_news);

@@ -13,6 +13,7 @@ SharedBytes EncodeLinkProbe(const LinkProbe& probe) {
     const NodeCondition& condition = state.condition;
     out.Put(state.node.raw(), state.version,
             static_cast<std::uint32_t>(state.good_links.to_ulong()),
+            static_cast<std::uint32_t>(state.unsteady_links.to_ulong()),
             std::uint8_t{condition.has_lease}, std::uint8_t{condition.has_hung_disk},
             std::uint8_t{condition.has_hung_thread});
   }
@@ -39,6 +40,7 @@ std::optional<LinkProbe> DecodeLinkProbe(std::span<const std::uint8_t> bytes) {
     state.node = directory::NodeId(in.Get<std::uint64_t>());
     state.version = in.Get<std::uint64_t>();
     state.good_links = in.Get<std::uint32_t>();
+    state.unsteady_links = in.Get<std::uint32_t>();
     state.condition = {get_flag(), get_flag(), get_flag()};
   }
   probe.padding_bytes = in.left();

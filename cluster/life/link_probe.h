@@ -28,7 +28,10 @@ struct LinkState {
   directory::NodeId node;
   std::uint64_t version = 0;  // rises with each change, also across restarts
   directory::NodeSet good_links = {};
+  directory::NodeSet unsteady_links = {};
   NodeCondition condition = {};
+
+  friend bool operator==(const LinkState&, const LinkState&) = default;
 };
 
 struct LinkProbe {

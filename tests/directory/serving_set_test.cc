@@ -61,6 +61,15 @@ TEST_F(ServingSetTest, KeepsTheNodesThatAreUpAndThenTheLeader) {
   EXPECT_EQ(Choose(1), NodeSet(0b110));
 }
 
+TEST_F(ServingSetTest, AvoidsAnUnsteadyLinkOnlyIfANodeHasToGoAnyway) {
+  Start(3);
+  graph.unsteady_links[2] = 0b001;
+  EXPECT_EQ(Choose(1), NodeSet(0b111));
+  Cut(1, 2);
+  Apply(DownEntry{NodeId(2), Incarnation(1), DownEntry::Why::kLease});
+  EXPECT_EQ(Choose(1), NodeSet(0b110));
+}
+
 TEST_F(ServingSetTest, PrefersAServerToAnArbiter) {
   Start(3);
   Apply(ProfileEntry{NodeId(1), Incarnation(1), {"", true, 3}});

@@ -118,16 +118,29 @@ TEST_F(LinkHealthTest, ANeededLinkIsSparedItsProbation) {
   EXPECT_TRUE(health.is_good());
 }
 
+TEST_F(LinkHealthTest, ShortPausesMakeALinkUnsteadyButNotBad) {
+  for (int pause = 0; pause < 3; ++pause) {
+    EXPECT_FALSE(health.IsUnsteady(now_ms));
+    now_ms += 1400;
+    health.Update(is_needed, now_ms);
+    Run(5000);
+  }
+  EXPECT_TRUE(health.IsUnsteady(now_ms));
+  EXPECT_TRUE(health.is_good());
+  Run(21'000);
+  EXPECT_FALSE(health.IsUnsteady(now_ms));
+}
+
 TEST(LinkProbeTest, HasTheDocumentedBytes) {
-  const std::vector<std::uint8_t> bytes{1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 1, 0,
-                                        3, 0, 0, 0, 0, 0, 0, 0, 1, 4, 0, 0, 0, 0, 0, 0, 0, 5,
-                                        0, 0, 0, 0, 0, 0, 0, 6, 0, 0, 0, 1, 1, 0, 0, 0};
+  const std::vector<std::uint8_t> bytes{1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 1, 0, 3,
+                                        0, 0, 0, 0, 0, 0, 0, 1, 4, 0, 0, 0, 0, 0, 0, 0, 5, 0, 0,
+                                        0, 0, 0, 0, 0, 6, 0, 0, 0, 7, 0, 0, 0, 1, 1, 0, 0, 0};
   const LinkProbe probe{1,
                         2,
                         true,
                         false,
                         directory::Incarnation(3),
-                        {{directory::NodeId(4), 5, 6, {true, true, false}}},
+                        {{directory::NodeId(4), 5, 6, 7, {true, true, false}}},
                         2};
   EXPECT_TRUE(std::ranges::equal(EncodeLinkProbe(probe).bytes(), bytes));
   EXPECT_TRUE(std::ranges::equal(EncodeLinkProbe(DecodeLinkProbe(bytes).value()).bytes(), bytes));
