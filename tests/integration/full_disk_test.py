@@ -192,6 +192,7 @@ class FreeingSpaceTest(OwnBrokerTest):
         self.nodes[0].start_again().await_ready()
         self.fill()
         self.assertIn("reader", self.ternctl("sessions list --sort queued --limit 10"))
+        self.assertIn("is full, so only QoS 0 is accepted", self.ternctl("explain --topic t/1 --qos 1"))
         self.ternctl("sessions delete reader")
         self.await_space()
 

@@ -303,6 +303,10 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sour
   if (query.qos() > 0 && full.Contains(query.topic())) {
     response.set_refusal("the tenant has reached max_stored_bytes");
   }
+  // A named publisher is judged on its own node.
+  if (query.qos() > 0 && query.from().empty() && node.disk_full()) {
+    response.set_refusal("the disk of node " + node.name() + " is full, so only QoS 0 is accepted");
+  }
   // Hooks see the topic as its publisher wrote it.
   const bool is_from_global =
       !query.from().empty() && node.SplitClientId(query.from()).tenant.empty();
