@@ -33,7 +33,7 @@ class AdminPort {
   void TryOpen();
   // Waits for the requests in progress.
   void Close();
-  // Reloads the TLS files in the background. They are also reloaded when they change.
+  // Reloads the TLS files. They are also reloaded when they change.
   void ReloadCertificates(std::vector<std::string>& problems);
   // Makes `api` accept JWTs, if `jwt` has keys. Returns the problems of the key files, in which
   // case the previous keys stay in force.

@@ -343,6 +343,7 @@ ExpiryWatch::Layers Node::ListTlsLayers() const {
 void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
   facts.waits = store_watch_.ListWaits();
   if (const admin::QuorumWatch* const quorum = peers_->quorum()) {
+    facts.has_lease = peers_->lease()->Good();
     facts.reachable = quorum->GetStatus().reachable;
     facts.broken_links = quorum->ListBrokenLinks();
   }

@@ -51,6 +51,8 @@ void CheckWaits(const NodeFacts& facts, v1::NodeFindings& findings) {
   constexpr std::size_t kNamedMax = 3;
   std::map<std::string, std::vector<NodeFacts::Wait>> by_node;
   for (const NodeFacts::Wait& wait : facts.waits) {
+    // A node that is cut off waits for shards that work for everybody else.
+    if (!facts.has_lease && !facts.broken_links.empty() && !wait.is_for_own_thread) continue;
     if (wait.is_stuck()) by_node[wait.peer.empty() ? facts.node : wait.peer].push_back(wait);
   }
   for (const auto& [node, waits] : by_node) {

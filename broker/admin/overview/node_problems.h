@@ -21,6 +21,7 @@ struct NodeFacts {
     double age_s = 0;
     std::string peer;    // that owes the response; empty: this node
     std::string target;  // "shard 3, led by node b"
+    bool is_for_own_thread = false;
   };
   // A certificate or CRL that is due for renewal.
   struct Expiry {
@@ -36,6 +37,7 @@ struct NodeFacts {
 
   std::string node;
   std::int64_t now_s = 0;  // since the Unix epoch
+  bool has_lease = true;
   bool is_disk_full = false;
   std::string stream_excess;  // why the streams do not fit the disk; empty if they do
   std::uint64_t memory_bytes = 0;
