@@ -12,6 +12,20 @@
 #include "storage/base/log.h"
 
 namespace tern::node {
+namespace {
+
+std::string DescribeValidity(const tls::Validity& validity, std::int64_t now_s) {
+  using google::protobuf::util::TimeUtil;
+  const auto format = [](std::int64_t time_s) {
+    return TimeUtil::ToString(TimeUtil::SecondsToTimestamp(time_s));
+  };
+  if (validity.not_after_s == 0) return " is missing";
+  if (now_s < validity.not_before_s) return " is not valid before " + format(validity.not_before_s);
+  return (validity.not_after_s < now_s ? " expired at " : " expires at ") +
+         format(validity.not_after_s);
+}
+
+}  // namespace
 
 void ExpiryWatch::Configure(const config::Settings& started, const config::Settings& current,
                             Layers layers) {
@@ -93,7 +107,6 @@ void ExpiryWatch::LogExpiring(std::int64_t now_s) {
 }
 
 std::vector<admin::NodeFacts::Expiry> ExpiryWatch::ListExpiring() const {
-  using google::protobuf::util::TimeUtil;
   using Urgency = tls::Validity::Urgency;
   const std::int64_t now_s = std::time(nullptr);
   std::vector<admin::NodeFacts::Expiry> expiring;
@@ -101,11 +114,10 @@ std::vector<admin::NodeFacts::Expiry> ExpiryWatch::ListExpiring() const {
   for (const auto& [use, validity] : most_urgent_) {
     const Urgency urgency = validity.GetUrgency(now_s);
     if (urgency == Urgency::kNone) continue;
-    expiring.push_back({use.type, use.name,
-                        "the " + validity.name + " in " + use.setting +
-                            (validity.not_after_s < now_s ? " expired at " : " expires at ") +
-                            TimeUtil::ToString(TimeUtil::SecondsToTimestamp(validity.not_after_s)),
-                        urgency == Urgency::kCritical});
+    expiring.push_back(
+        {use.type, use.name,
+         "the " + validity.name + " in " + use.setting + DescribeValidity(validity, now_s),
+         urgency == Urgency::kCritical});
   }
   return expiring;
 }

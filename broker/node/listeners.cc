@@ -110,12 +110,14 @@ bool Listeners::RejectsAllCertificates(std::size_t listener) const {
   const config::ListenerTls& keys = settings_[listener].tls;
   if (tls_[listener] == nullptr || !keys.require_client_cert || !keys.psk_file.empty())
     return false;
-  const auto have_expired = [](const std::vector<tls::Validity>& all) {
-    return !all.empty() &&
-           std::ranges::max(all, {}, &tls::Validity::not_after_s).not_after_s < std::time(nullptr);
+  const auto are_invalid = [](const std::vector<tls::Validity>& all) {
+    const auto is_valid = [](const tls::Validity& each) {
+      return each.IsValid(std::time(nullptr));
+    };
+    return !all.empty() && std::ranges::none_of(all, is_valid);
   };
   tls::ValiditiesBySetting validities = tls_[listener]->validities();
-  return have_expired(validities["tls.crl"]) || have_expired(validities["tls.client_ca"]);
+  return are_invalid(validities["tls.crl"]) || are_invalid(validities["tls.client_ca"]);
 }
 
 void Listeners::RegisterMetrics(admin::Metrics& metrics) const {

@@ -38,7 +38,7 @@ class Listeners {
   [[nodiscard]] const tls::TlsLayer* tls_layer(std::size_t listener) const {
     return tls_[listener].get();
   }
-  // Whether it requires a client certificate, and all its CRLs or all its CAs have expired.
+  // Whether it requires a client certificate, and none of its CRLs or none of its CAs is valid.
   [[nodiscard]] bool RejectsAllCertificates(std::size_t listener) const;
 
   // Around the time in which there are connections: certificates are watched and reloaded.

@@ -109,7 +109,7 @@ std::string ReadinessCheck::ExplainClosedListener(std::size_t listener) const {
   const std::uint32_t limit = state.options().max_connections;
   if (limit != 0 && state.open() >= limit) return " has reached max_connections";
   if (sources_.listeners.RejectsAllCertificates(listener))
-    return " has an expired tls.crl or tls.client_ca";
+    return " has an unusable or expired tls.crl or tls.client_ca";
   return HasRoomForClients(sources_.files) ? "" : " has reached the limit on open files";
 }
 

@@ -90,7 +90,7 @@ class ContextSet::Loader {
       if (!LoadPair(i)) return false;
     }
     set_.validities_["tls.client_ca"] = ListValidities(authorities_);
-    set_.validities_["tls.crl"] = ListValidities(crls_);
+    set_.validities_["tls.crl"] = ListValidities(crls_, authorities_);
     if (!IsPublicTrustStore(intermediates_)) {
       set_.validities_["tls.chain_ca"] = ListValidities(intermediates_);
     }

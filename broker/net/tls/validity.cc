@@ -26,7 +26,7 @@ Validity::Urgency Validity::GetUrgency(std::int64_t now_s) const {
   constexpr std::int64_t kTwoWeeks = std::int64_t{14} * 86'400;
   const std::int64_t notice_s = std::min(kTwoWeeks, (not_after_s - not_before_s) / 4);
   const std::int64_t left_s = not_after_s - now_s;
-  if (left_s < notice_s / 7) return Urgency::kCritical;
+  if (!IsValid(now_s) || left_s < notice_s / 7) return Urgency::kCritical;
   return left_s < notice_s ? Urgency::kWarning : Urgency::kNone;
 }
 
@@ -65,6 +65,16 @@ std::vector<Validity> ListValidities(std::span<const CrlPtr> crls) {
                           ToUnixSeconds(X509_CRL_get0_lastUpdate(each.get())), ToUnixSeconds(end)});
   }
   return validities;
+}
+
+std::vector<Validity> ListValidities(std::span<const CrlPtr> crls, std::span<const X509Ptr> cas) {
+  const auto has_crl = [crls](const X509Ptr& ca) {
+    return std::ranges::any_of(crls, [&ca](const CrlPtr& crl) {
+      return X509_NAME_cmp(X509_CRL_get_issuer(crl.get()), X509_get_subject_name(ca.get())) == 0;
+    });
+  };
+  if (crls.empty() || cas.empty() || std::ranges::any_of(cas, has_crl)) return ListValidities(crls);
+  return {Validity{"CRL of " + FormatDistinguishedName(X509_get_subject_name(cas.front().get()))}};
 }
 
 const Validity& FindMostUrgent(std::span<const Validity> validities, std::int64_t now_s) {

@@ -17,10 +17,13 @@ struct Validity {
 
   // The thresholds are those of deploy/prometheus/alerts.rules.yml.
   [[nodiscard]] Urgency GetUrgency(std::int64_t now_s) const;
+  [[nodiscard]] bool IsValid(std::int64_t now_s) const {
+    return not_before_s <= now_s && now_s <= not_after_s;
+  }
 
   std::string name;  // "certificate /CN=broker" or "CRL of /CN=devices"
   std::int64_t not_before_s = 0;
-  std::int64_t not_after_s = 0;
+  std::int64_t not_after_s = 0;  // 0: it is missing
 };
 
 using ValiditiesBySetting = std::map<std::string, std::vector<Validity>>;
@@ -29,6 +32,10 @@ using ValiditiesBySetting = std::map<std::string, std::vector<Validity>>;
 // These omit an item whose renewal is also in the list.
 [[nodiscard]] std::vector<Validity> ListValidities(std::span<const X509Ptr> certificates);
 [[nodiscard]] std::vector<Validity> ListValidities(std::span<const CrlPtr> crls);
+// If none of the CRLs is from one of `cas`, OpenSSL rejects every chain. The result is then the
+// missing CRL of the first CA.
+[[nodiscard]] std::vector<Validity> ListValidities(std::span<const CrlPtr> crls,
+                                                   std::span<const X509Ptr> cas);
 
 // A bundle of this size is taken for a public trust store, in which some unused root is always
 // about to expire.

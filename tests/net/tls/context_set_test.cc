@@ -108,6 +108,17 @@ TEST_F(ContextSetTest, KnowsTheValidityOfChainsCasAndTheNewestCrlOfEachCa) {
   EXPECT_EQ((crl.not_after_s - crl.not_before_s) / 86'400, 5);
 }
 
+TEST_F(ContextSetTest, ACrlOfAnotherCaCountsAsMissing) {
+  options_.client_ca = folder_.Write("ca.pem", TestAuthority("devices").CertificatePem());
+  options_.crl = folder_.Write("crl.pem", authority_.RevocationListPem({}, 30));
+  Complaints complaints;
+  const auto set = ContextSet::Load(options_, complaints);
+  ASSERT_NE(set, nullptr);
+  const Validity& crl = set->validities().at("tls.crl").at(0);
+  EXPECT_EQ(crl.name, "CRL of /CN=devices");
+  EXPECT_FALSE(crl.IsValid(std::time(nullptr)));
+}
+
 TEST(ValidityTest, WarnsTwoWeeksAheadOrInTheLastQuarter) {
   using Urgency = Validity::Urgency;
   constexpr std::int64_t kDay = 86'400;
@@ -119,6 +130,7 @@ TEST(ValidityTest, WarnsTwoWeeksAheadOrInTheLastQuarter) {
   EXPECT_EQ(brief.GetUrgency(355 * kDay), Urgency::kNone);
   EXPECT_EQ(brief.GetUrgency(355 * kDay + 1), Urgency::kWarning);
   EXPECT_EQ(brief.GetUrgency(357 * kDay), Urgency::kCritical);
+  EXPECT_EQ(brief.GetUrgency(352 * kDay - 1), Urgency::kCritical);
   const std::vector<Validity> both{brief, year};
   EXPECT_EQ(FindMostUrgent(both, 353 * kDay).name, "year");
 }
