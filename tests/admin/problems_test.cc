@@ -112,6 +112,14 @@ TEST_F(NodeProblems, StuckRequestsAreListedByTheNodeThatOwesTheResponse) {
             "node a has waited 30 s for shard 1; 11 s for shard 3");
 }
 
+TEST_F(NodeProblems, ANodeThatIsCutOffListsOnlyItsOwnThreadAsStuck) {
+  facts_.has_lease = false;
+  facts_.broken_links = {"b"};
+  facts_.waits = {{30, "b", "shard 1"}, {20, "", "shard 2"}, {11, "", "its thread", true}};
+  EXPECT_THAT(Find(), ElementsAre("critical store_stuck a"));
+  EXPECT_EQ(FindNodeProblems(facts_).items(0).message(), "node a has waited 11 s for its thread");
+}
+
 TEST(OldestRequestAge, FollowsAQueueThatMovesLagsAndStalls) {
   RequestAge age;
   std::uint64_t now = 1;  // One request is made each second.

@@ -43,6 +43,7 @@ std::vector<Validity> ListValidities(std::span<const X509Ptr> certificates) {
       return X509_subject_name_cmp(other.get(), old) == 0 &&
              ASN1_STRING_cmp(X509_get0_pubkey_bitstr(other.get()), X509_get0_pubkey_bitstr(old)) ==
                  0 &&
+             X509_cmp_current_time(X509_get0_notBefore(other.get())) < 0 &&
              ASN1_TIME_compare(X509_get0_notAfter(other.get()), X509_get0_notAfter(old)) > 0;
     };
     if (std::ranges::none_of(certificates, is_renewal))
@@ -58,6 +59,7 @@ std::vector<Validity> ListValidities(std::span<const CrlPtr> crls) {
     const auto is_renewal = [&](const CrlPtr& other) {
       const ASN1_TIME* const other_end = X509_CRL_get0_nextUpdate(other.get());
       return X509_CRL_cmp(other.get(), each.get()) == 0 &&  // compares the issuers
+             X509_cmp_current_time(X509_CRL_get0_lastUpdate(other.get())) < 0 &&
              (other_end == nullptr || ASN1_TIME_compare(other_end, end) > 0);
     };
     if (end == nullptr || std::ranges::any_of(crls, is_renewal)) continue;

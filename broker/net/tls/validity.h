@@ -29,7 +29,7 @@ struct Validity {
 using ValiditiesBySetting = std::map<std::string, std::vector<Validity>>;
 
 [[nodiscard]] Validity ReadValidity(const X509* certificate);
-// These omit an item whose renewal is also in the list.
+// These omit an item whose renewal is also in the list, and valid already.
 [[nodiscard]] std::vector<Validity> ListValidities(std::span<const X509Ptr> certificates);
 [[nodiscard]] std::vector<Validity> ListValidities(std::span<const CrlPtr> crls);
 // If none of the CRLs is from one of `cas`, OpenSSL rejects every chain. The result is then the
