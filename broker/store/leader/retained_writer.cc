@@ -112,6 +112,12 @@ std::optional<mqtt::MessageView> RetainedWriter::FitIntoLimits(const mqtt::Messa
   if (message.payload.empty()) return message;
   if (session::IsPresenceTopic(message.topic)) return FitPresenceEvent(message);
   if (context_.retained.MakeRoom(message, context_.now_ms)) return message;
+  if (const auto admitted = full_lines_.Admit(std::chrono::milliseconds(context_.now_ms))) {
+    log::Warn(
+        "the retained store is full; delete retained messages, or raise mqtt.retain_max_messages "
+        "and mqtt.retain_max_bytes",
+        {{"topic", message.topic}, {"suppressed", admitted->suppressed}});
+  }
   return std::nullopt;
 }
 

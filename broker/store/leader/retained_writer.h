@@ -77,6 +77,7 @@ class RetainedWriter {
   // Writes of QoS 0 whose versions must follow that of an entry in the log, by its order.
   std::multimap<std::uint64_t, session::Ticket> behind_entries_;
   log::LineLimit presence_lines_{1};
+  log::LineLimit full_lines_{1};
 };
 
 }  // namespace tern::replica
