@@ -500,6 +500,7 @@ TEST(ClusterLeaders, AShardIsServedWhileItsPreferredLeaderCatchesUp_G8) {
   Nodes::Options options;
   options.count = 3;
   options.shards = 12;
+  OmitLinkProbes(options);  // They would keep a node with a held lane down.
   Scene s(options, 1, false);
   const Scene::Place preferred = s.other(0);
   const Scene::Place interim = s.other(1);

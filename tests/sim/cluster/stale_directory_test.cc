@@ -4,6 +4,7 @@
 #include <set>
 
 #include "storage/base/log.h"
+#include "tests/sim/cluster/scenario.h"
 #include "tests/sim/cluster/scene.h"
 
 namespace tern::sim::cluster {
@@ -15,6 +16,7 @@ Nodes::Options MakeOptions(std::uint32_t nodes) {
   options.count = nodes;
   options.shards = 3;
   options.step_max = 2 * kMillisecond;
+  OmitLinkProbes(options);  // They would tell a node that it was declared down.
   return options;
 }
 
