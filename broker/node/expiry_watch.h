@@ -9,6 +9,7 @@
 #include <map>
 #include <mutex>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -40,7 +41,9 @@ class ExpiryWatch {
     std::string name;
     std::string setting;
 
-    auto operator<=>(const Use&) const = default;
+    bool operator<(const Use& other) const {
+      return std::tie(type, name, setting) < std::tie(other.type, other.name, other.setting);
+    }
   };
   struct File {
     explicit File(const std::string& path) : watch({path}) {}
