@@ -2,6 +2,7 @@
 # `warning` waits until morning. Numbers that depend on a fleet's size are meant to be changed.
 # The label `alias` is a second name for routes and silences; a second rule would fire twice.
 # Where a metric has two names, the rules use the older one, which nodes of every release have.
+# The labels `job`, `namespace` and `service` identify a cluster, so every aggregation keeps them. The last two may be absent.
 groups:
   - name: ternmq
     rules:
@@ -16,8 +17,8 @@ groups:
       - alert: TernmqNodeMissing
         # A scrape target that vanishes, as a deleted pod's does, has no `up` of 0. The other nodes still miss it.
         expr: |
-          max by (job, namespace, peer) (ternmq_peer_reachable) == 0
-            unless on (job, namespace) up == 0
+          max by (job, namespace, service, peer) (ternmq_peer_reachable) == 0
+            unless on (job, namespace, service) up == 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -25,12 +26,15 @@ groups:
           description: "For two minutes no node has reached this member, although no scrape fails. Its scrape target has probably vanished. Fault tolerance is reduced by one node."
 
       - alert: TernmqNoTargets
-        expr: absent(up{job="ternmq"})
+        # The first half notices a cluster that has vanished while another one is still scraped.
+        expr: |
+          (group by (job, namespace, service) (last_over_time(up{job="ternmq"}[1h])) unless on (job, namespace, service) up)
+            or absent_over_time(up{job="ternmq"}[1h])
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "No TernMQ node is being scraped"
-          description: "For five minutes the job ternmq has had no scrape target. All nodes may be gone, and no other alert can fire."
+          description: "For five minutes this cluster has had no scrape target. All nodes may be gone, and no other alert can fire."
 
       - alert: TernmqNodeCutOff
         # Only nodes of several have a lease.
@@ -74,13 +78,19 @@ groups:
           description: "{{ $value }} restarts in the last 15 minutes."
 
       - alert: TernmqMessagesDropped
-        # Expiry, and subscribers that were away or do not exist, are everyday life; these reasons are not.
-        expr: instance_reason:ternmq_messages_dropped:rate5m{reason=~"queue_full|slow_subscriber|handoff_full|quota|too_large"} > 1
-        for: 10m
+        expr: instance_reason:ternmq_messages_dropped:increase15m{reason=~"queue_full|slow_subscriber|handoff_full|quota|too_large"} > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is dropping messages: {{ $labels.reason }}"
-          description: "{{ $value | humanize }} messages per second for 10 minutes."
+          description: "{{ $value | humanize }} messages were dropped at a limit in the last 15 minutes. Their publishers may have received an acknowledgement."
+
+      - alert: TernmqMessagesDiscarded
+        # Some fleets intend these losses, so they have an alert of their own that can be changed or disabled.
+        expr: instance_reason:ternmq_messages_dropped:increase15m{reason=~"expired|session_ended|not_authorized|hook_dropped|hook_refused"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is discarding messages: {{ $labels.reason }}"
+          description: "{{ $value | humanize }} messages were discarded in the last 15 minutes. Their publishers may have received an acknowledgement."
 
       - alert: TernmqAuthFailures
         expr: instance_result:ternmq_auth:rate5m{result="refused"} > 1
@@ -91,7 +101,7 @@ groups:
           description: "{{ $value | humanize }} failures per second for 10 minutes. Likely causes: a brute-force attack or a bad credential rollout."
 
       - alert: TernmqAuthUnavailable
-        expr: sum by (instance) (rate(ternmq_auth_total{result=~"unavailable|busy"}[5m])) > 0
+        expr: sum by (job, namespace, service, instance) (rate(ternmq_auth_total{result=~"unavailable|busy"}[5m])) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -114,18 +124,19 @@ groups:
           description: "The previous files remain in use. The log gives the file and line of the error."
 
       - alert: TernmqReconnectStorm
-        # Everybody connected anew within five minutes, and that is many.
+        # Clients that move here and stay, as in a rolling restart or a rebalance, change the number of connections and are subtracted.
         expr: |
-          sum by (instance) (increase(ternmq_connects_total[5m])) > 500
-            and sum by (instance) (increase(ternmq_connects_total[5m])) > sum by (instance) (ternmq_connections)
+          sum by (job, namespace, service, instance) (increase(ternmq_connects_total[5m]))
+            - sum by (job, namespace, service, instance) (max_over_time(ternmq_connections[5m]) - min_over_time(ternmq_connections[5m]))
+            > clamp_min(sum by (job, namespace, service, instance) (max_over_time(ternmq_connections[5m])), 500)
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "Reconnect storm on {{ $labels.instance }}"
-          description: "{{ $value | humanize }} CONNECT packets in 5 minutes, more than the number of connected clients."
+          description: "{{ $value | humanize }} CONNECT packets in 5 minutes added no client. That is more than the node has clients."
 
       - alert: TernmqSessionsTakenOver
-        expr: sum by (instance) (rate(ternmq_sessions_taken_over_total[5m])) > 1
+        expr: sum by (job, namespace, service, instance) (rate(ternmq_sessions_taken_over_total[5m])) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -134,8 +145,8 @@ groups:
 
       - alert: TernmqClientsTurnedAway
         expr: |
-          sum by (instance) (rate(ternmq_connections_refused_total[5m]))
-            + sum by (instance) (rate(ternmq_connections_turned_away_total[5m])) > 1
+          sum by (job, namespace, service, instance) (rate(ternmq_connections_refused_total[5m]))
+            + sum by (job, namespace, service, instance) (rate(ternmq_connections_turned_away_total[5m])) > 1
         for: 5m
         labels: {severity: warning, alias: TernmqConnectionsRejected}
         annotations:
@@ -149,7 +160,7 @@ groups:
             ternmq_tls_expiry_timestamp_seconds - time() < clamp_max(ternmq_tls_lifetime_seconds / 4, 14 * 86400),
             "listener", "$1", "name", "(.*:[0-9]+)")
             or ((ternmq_tls_certificate_not_after_seconds > 0) - time() < 14 * 86400
-              unless on (job, namespace, instance) ternmq_tls_lifetime_seconds)
+              unless on (job, namespace, service, instance) ternmq_tls_lifetime_seconds)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -162,7 +173,7 @@ groups:
             ternmq_tls_expiry_timestamp_seconds - time() < clamp_max(ternmq_tls_lifetime_seconds / 28, 2 * 86400),
             "listener", "$1", "name", "(.*:[0-9]+)")
             or ((ternmq_tls_certificate_not_after_seconds > 0) - time() < 2 * 86400
-              unless on (job, namespace, instance) ternmq_tls_lifetime_seconds)
+              unless on (job, namespace, service, instance) ternmq_tls_lifetime_seconds)
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -219,8 +230,8 @@ groups:
 
       - alert: TernmqQueuesGrow
         expr: |
-          sum by (instance) (ternmq_queued_messages) > 100000
-            and sum by (instance) (deriv(ternmq_queued_messages[30m])) > 0
+          sum by (job, namespace, service, instance) (ternmq_queued_messages) > 100000
+            and sum by (job, namespace, service, instance) (deriv(ternmq_queued_messages[30m])) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -281,9 +292,9 @@ groups:
           summary: "Hook {{ $labels.hook }} is failing on {{ $labels.instance }}"
           description: "The service is down, slow or answers incorrectly. Clients and messages that depend on it are refused."
 
-      # A bridge and its queue move between nodes, so the next three alerts name the bridge instead of a node.
+      # A bridge and its queue move between nodes, so the next four alerts name the bridge instead of a node.
       - alert: TernmqBridgeDisconnected
-        expr: max by (job, bridge) (ternmq_bridge_connected) == 0
+        expr: max by (job, namespace, service, bridge) (ternmq_bridge_connected) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -291,7 +302,7 @@ groups:
           description: "No node has been connected to the remote broker for 5 minutes. Outgoing messages wait in the bridge's queue."
 
       - alert: TernmqBridgeQueueOld
-        expr: max by (job, bridge) (ternmq_bridge_queue_age_seconds) > 900
+        expr: max by (job, namespace, service, bridge) (ternmq_bridge_queue_age_seconds) > 900
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -300,13 +311,23 @@ groups:
 
       - alert: TernmqBridgeQueueNearlyFull
         expr: |
-          max by (job, bridge) (ternmq_bridge_queue_messages / ternmq_bridge_queue_max_messages) > 0.8
-            or max by (job, bridge) (ternmq_bridge_queue_bytes / ternmq_bridge_queue_max_bytes) > 0.8
+          max by (job, namespace, service, bridge) (ternmq_bridge_queue_messages / ternmq_bridge_queue_max_messages) > 0.8
+            or max by (job, namespace, service, bridge) (ternmq_bridge_queue_bytes / ternmq_bridge_queue_max_bytes) > 0.8
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "The queue of bridge {{ $labels.bridge }} is nearly full"
           description: "It is at {{ $value | humanizePercentage }} of its limit. A full queue drops acknowledged messages."
+
+      - alert: TernmqBridgeDropping
+        # A message dropped as a loop has crossed the bridge before. TernmqMessagesDropped covers a full queue.
+        expr: |
+          sum by (job, namespace, service, bridge, direction, reason) (
+            instance_bridge_direction_reason:ternmq_bridge_dropped:increase15m{reason!="loop"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Bridge {{ $labels.bridge }} is dropping messages: {{ $labels.reason }}"
+          description: "{{ $value | humanize }} messages in direction {{ $labels.direction }} were dropped in the last 15 minutes. The log names their topics."
 
       - alert: TernmqBridgeDefinitionsDiffer
         expr: ternmq_bridge_definition_differs == 1
@@ -326,7 +347,7 @@ groups:
 
       # A partition's series moves with its leader, so the next five alerts name no node.
       - alert: TernmqStreamFull
-        expr: max by (job, namespace, stream) (ternmq_stream_full) == 1
+        expr: max by (job, namespace, service, stream) (ternmq_stream_full) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -334,7 +355,7 @@ groups:
           description: "Matching QoS 1 and 2 publishes are refused, and reach no subscriber."
 
       - alert: TernmqConsumerLagging
-        expr: max by (job, namespace, consumer) (ternmq_consumer_lag_seconds) > 900
+        expr: max by (job, namespace, service, consumer) (ternmq_consumer_lag_seconds) > 900
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -342,7 +363,7 @@ groups:
           description: "Its oldest unfinished message is {{ $value | humanizeDuration }} old."
 
       - alert: TernmqConsumerBlocked
-        expr: max by (job, namespace, consumer) (ternmq_consumer_blocked) == 1
+        expr: max by (job, namespace, service, consumer) (ternmq_consumer_blocked) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -351,10 +372,15 @@ groups:
 
       - alert: TernmqConsumerLosing
         # A new leader continues the count in a new series, so increase() would miss what a failover adds.
+        # The first half is the growth since an earlier sample, or the total if there is none. The second is for a recreated consumer.
         expr: |
-          sum by (job, namespace, consumer) (
-            max by (job, namespace, consumer, partition) (ternmq_consumer_lost_total)
-              - min by (job, namespace, consumer, partition) (min_over_time(ternmq_consumer_lost_total[15m]))) > 0
+          sum by (job, namespace, service, consumer) (
+            (max by (job, namespace, service, consumer, partition) (ternmq_consumer_lost_total)
+              - (max by (job, namespace, service, consumer, partition) (last_over_time(ternmq_consumer_lost_total[1h] offset 15m))
+                <= max by (job, namespace, service, consumer, partition) (ternmq_consumer_lost_total))
+              or max by (job, namespace, service, consumer, partition) (ternmq_consumer_lost_total)) > 0
+            or max by (job, namespace, service, consumer, partition) (ternmq_consumer_lost_total)
+              - min by (job, namespace, service, consumer, partition) (min_over_time(ternmq_consumer_lost_total[15m]))) > 0
         labels: {severity: critical}
         annotations:
           summary: "Consumer {{ $labels.consumer }} is losing messages"
@@ -362,16 +388,20 @@ groups:
 
       - alert: TernmqDeadLetters
         expr: |
-          sum by (job, namespace, consumer) (
-            max by (job, namespace, consumer, partition) (ternmq_dead_letters_total)
-              - min by (job, namespace, consumer, partition) (min_over_time(ternmq_dead_letters_total[15m]))) > 0
+          sum by (job, namespace, service, consumer) (
+            (max by (job, namespace, service, consumer, partition) (ternmq_dead_letters_total)
+              - (max by (job, namespace, service, consumer, partition) (last_over_time(ternmq_dead_letters_total[1h] offset 15m))
+                <= max by (job, namespace, service, consumer, partition) (ternmq_dead_letters_total))
+              or max by (job, namespace, service, consumer, partition) (ternmq_dead_letters_total)) > 0
+            or max by (job, namespace, service, consumer, partition) (ternmq_dead_letters_total)
+              - min by (job, namespace, service, consumer, partition) (min_over_time(ternmq_dead_letters_total[15m]))) > 0
         labels: {severity: warning}
         annotations:
           summary: "Consumer {{ $labels.consumer }} has new dead letters"
           description: "{{ $value | humanize }} messages became dead letters in the last 15 minutes."
 
       - alert: TernmqSinkDown
-        expr: min by (job, namespace, sink) (ternmq_sink_up) == 0
+        expr: min by (job, namespace, service, sink) (ternmq_sink_up) == 0
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -24,9 +24,6 @@ CASES = {
     "TernmqShardsUnderReplicated": ([("ternmq_under_replicated_shards", "", "16x30", "16x12 0x18")], 25, {}),
     "TernmqNodeCutOff": ([("ternmq_lease_remaining_seconds", "", "1.5 0x20", "1.5 0 1.5x19")], 5, {}),
     "TernmqRestarts": ([("process_start_time_seconds", 'job="ternmq"', "1 2 3 4x10", "1 2 3x11")], 8, {"job": "ternmq"}),
-    "TernmqMessagesDropped": ([("ternmq_messages_dropped_total", 'reason="queue_full"', "0+120x30", "0+30x30"),
-                               ("ternmq_messages_dropped_total", 'reason="expired"', "0+900x30", "0+900x30")], 20,
-                              {"reason": "queue_full"}),
     "TernmqAuthFailures": ([("ternmq_auth_total", 'provider="password",result="refused"', "0+120x30", "0+30x30"),
                             ("ternmq_auth_total", 'provider="password",result="accepted"', "0+900x30", "0+900x30")], 20,
                            {"result": "refused"}),
@@ -113,6 +110,9 @@ VANISHED_CASES = {
     ],
     "TernmqNoTargets": [([("a", "up", JOB, "1x2 stale")], JOB),
                         ([("a", "up", JOB, "1x2 stale"), ("b", "up", JOB, "0x12")], None)],
+    # Every client is disconnected, and is then refused once a minute.
+    "TernmqReconnectStorm": [([("a", "ternmq_connects_total", "", "0+5000x12"), ("a", "ternmq_connections", "", "5000 0x11")],
+                              'instance="a"')],
 }
 
 
@@ -123,15 +123,6 @@ def make_gauge_cases(metric, label, bad, good, idle=0):
                 ("b", metric, f'{label},partition="0"', f"_x10 {value}"),
                 ("b", metric, f'{label},partition="1"', f"{idle}x12")]
     return [(move(bad), label), (move(good), None)]
-
-
-def make_counter_cases(metric):
-    """A replicated total that moves, or starts again in a recreated queue, has not grown."""
-    def move(on_a, on_b):
-        return [("a", metric, 'consumer="q",partition="0"', on_a), ("b", metric, 'consumer="q",partition="0"', on_b),
-                ("b", metric, 'consumer="q",partition="1"', "3x12")]
-    return [(move("7x4 stale", "_x5 8x7"), 'consumer="q"'), (move("0x4 1x7", "_x12"), 'consumer="q"'),
-            (move("7x4 stale", "_x5 7x7"), None), (move("7x4 stale", "_x5 0x7"), None)]
 
 
 def make_expiry_cases(notice_s, fraction):
@@ -153,24 +144,99 @@ VANISHED_CASES |= {
     "TernmqConsumerLagging": make_gauge_cases("ternmq_consumer_lag_seconds", 'consumer="q"', 901, 899),
     "TernmqConsumerBlocked": make_gauge_cases("ternmq_consumer_blocked", 'consumer="q"', 1, 0),
     "TernmqSinkDown": make_gauge_cases("ternmq_sink_up", 'sink="s"', 0, 1, idle=1),
-    "TernmqConsumerLosing": make_counter_cases("ternmq_consumer_lost_total"),
-    "TernmqDeadLetters": make_counter_cases("ternmq_dead_letters_total"),
 }
 
 
-def vanished_group(name, case, severity):
-    inputs, labels = case
-    firing = f'alertname="{name}",alertstate="firing"'
-    return {
-        "name": f"{name} {inputs}",
-        "interval": "1m",
-        "input_series": [series(*each) for each in inputs],
-        "promql_expr_test": [{
-            "expr": f"ALERTS{{{firing}}}",
-            "eval_time": "10m",
-            "exp_samples": [{"labels": f'ALERTS{{{firing},severity="{severity}",{labels}}}', "value": 1}] if labels else [],
-        }],
-    }
+def make_loss_cases(metric, labels, alert_labels):
+    """What every counter of losses must alert on, and what not."""
+    firing = ["0x25 1x4", "7x25 8x4",
+              "_x25 1x5",  # before the first scrape
+              "7x5 stale _x20 8x3",  # while scrapes failed
+              "7x5 stale _x20 1x3", "1x22 0 1x6"]  # after a reset
+    quiet = ["0x30", "_x25 0x5", "0x9 1x20", "7x25 0x4", "7x5 stale _x20 7x3", "7x14 stale 7x14"]
+    return [([("a", metric, labels, values)], alert_labels if values in firing else None) for values in firing + quiet]
+
+
+def make_node_loss_cases(metric, labels, alert_labels):
+    """Between two scrapes, a node restarts and drops as many messages as before, or none."""
+    def restart(values):
+        return [("a", metric, labels, values), ("a", "process_start_time_seconds", "", "0x24 1490x5")]
+    return make_loss_cases(metric, labels, alert_labels) + [
+        (restart("1x30"), alert_labels), (restart("1x24 0x5"), None)]
+
+
+def make_consumer_loss_cases(metric):
+    """A replicated total that moves, or starts again in a recreated queue, has not grown."""
+    def move(on_b):
+        return [("a", metric, 'consumer="q",partition="0"', "7x24 stale"),
+                ("b", metric, 'consumer="q",partition="0"', f"_x25 {on_b}x5"),
+                ("b", metric, 'consumer="q",partition="1"', "3x30")]
+    return make_loss_cases(metric, 'consumer="q"', 'consumer="q"') + [
+        (move(8), 'consumer="q"'), (move(7), None), (move(0), None)]
+
+
+DROPPED = "ternmq_messages_dropped_total"
+BRIDGE_DROP = 'bridge="b",direction="out",reason="refused"'
+# Like VANISHED_CASES, but after 30 minutes.
+LOSS_CASES = {
+    "TernmqMessagesDropped": make_node_loss_cases(DROPPED, 'reason="queue_full"', 'instance="a",reason="queue_full"')
+    + [([("a", DROPPED, 'reason="expired"', "0+900x30")], None)],
+    "TernmqMessagesDiscarded": [([("a", DROPPED, 'reason="expired"', "_x25 1x5")], 'instance="a",reason="expired"')],
+    "TernmqBridgeDropping": make_node_loss_cases("ternmq_bridge_dropped_total", BRIDGE_DROP, BRIDGE_DROP)
+    + [([("a", "ternmq_bridge_dropped_total", 'reason="loop"', "0+900x30")], None)],
+    "TernmqConsumerLosing": make_consumer_loss_cases("ternmq_consumer_lost_total"),
+    "TernmqDeadLetters": make_consumer_loss_cases("ternmq_dead_letters_total"),
+}
+
+
+def make_reasons_group(top):
+    """Each of the manual's reasons to drop an acknowledged message raises one alert, if a delivery was promised."""
+    table = (top / "deploy/docs/promises.md").read_text().split("## What can drop an acknowledged message")[1].split("\n## ")[0]
+    reasons = set(re.findall(r"`(\w+)`(?=[^|\n]*\|\n)", table)) - {"reason"}
+    assert "queue_full" in reasons, reasons
+    expected = [{"labels": f'{{reason="{reason}"}}', "value": 1} for reason in reasons - {"no_subscriber", "offline_qos0"}]
+    return {"name": "reasons", "interval": "1m",
+            "input_series": [series("a", DROPPED, f'reason="{reason}"', "0 1x3") for reason in reasons],
+            "promql_expr_test": [{"expr": 'count by (reason) (ALERTS{alertstate="firing"})',
+                                  "eval_time": "3m", "exp_samples": expected}]}
+
+
+def make_rollout_group(nodes, minutes_per_step):
+    """A rolling restart and a rebalance do not even make TernmqReconnectStorm pending."""
+    share = 100_000
+    clients, connects, history = [share] * nodes, [0] * nodes, []
+
+    def move(targets, is_random=False):
+        changes = [(target - now) / minutes_per_step for target, now in zip(targets, clients)]
+        for _ in range(minutes_per_step):
+            for node, change in enumerate(changes):
+                clients[node] += change
+                connects[node] += share / minutes_per_step if is_random else max(change, 0)
+            history.append({"ternmq_connections": clients[:], "ternmq_connects_total": connects[:]})
+
+    move(clients)
+    for stopping in range(nodes):
+        move([0 if node == stopping else now + clients[stopping] / (nodes - 1) for node, now in enumerate(clients)])
+        connects[stopping] = 0
+    move([share] * nodes, is_random=True)  # with a random load balancer, every client may have to reconnect
+    return {"name": f"rollout of {nodes} nodes, {minutes_per_step} minutes each", "interval": "1m",
+            "input_series": [series(node, metric, "", " ".join(str(round(each[metric][node])) for each in history) + "x5")
+                             for node in range(nodes) for metric in history[0]],
+            "promql_expr_test": [{"expr": 'count_over_time(ALERTS{alertname="TernmqReconnectStorm"}[2h])',
+                                  "eval_time": f"{len(history) + 4}m", "exp_samples": []}]}
+
+
+def make_scenario_group(scenarios, alerts, minutes):
+    """Runs each scenario as a cluster of its own in one Prometheus, so they also fail if a rule mixes clusters."""
+    all_series, checks = [], []
+    for name, cases in scenarios.items():
+        for number, (inputs, labels) in enumerate(cases):
+            cluster = f'namespace="{name}",service="{number}"'
+            all_series += [series(node, metric, f"{cluster},{own}", values) for node, metric, own, values in inputs]
+            firing = f'alertname="{name}",alertstate="firing",{cluster}'
+            expected = [{"labels": f'ALERTS{{{firing},severity="{alerts[name]}",{labels}}}', "value": 1}] if labels else []
+            checks.append({"expr": f"ALERTS{{{firing}}}", "eval_time": f"{minutes}m", "exp_samples": expected})
+    return {"interval": "1m", "input_series": all_series, "promql_expr_test": checks}
 
 
 def bridge_group(name, case, severity):
@@ -219,7 +285,7 @@ def main():
     top = pathlib.Path(sys.argv[1]).resolve()
     folder = top / "deploy/prometheus"
     alerts = severities((folder / "alerts.rules.yml").read_text())
-    tested = CASES.keys() | BRIDGE_CASES.keys() | VANISHED_CASES.keys()
+    tested = CASES.keys() | BRIDGE_CASES.keys() | VANISHED_CASES.keys() | LOSS_CASES.keys()
     wrong = [f"{name} has no case in alerts_test.py" for name in sorted(alerts.keys() - tested)]
     wrong += [f"alerts_test.py has a case for {name}, which is no alert" for name in sorted(tested - alerts.keys())]
     pages = re.findall(r"^## (Ternmq\w+)$", (top / "deploy/docs/runbooks.md").read_text(), re.MULTILINE)
@@ -235,8 +301,12 @@ def main():
         test.write_text(json.dumps({  # JSON is YAML
             "rule_files": [str(folder / "recording.rules.yml"), str(folder / "alerts.rules.yml")],
             "evaluation_interval": "1m",
+            "group_eval_order": ["ternmq-recording", "ternmq"],
             "tests": [*(group(name, case, alerts[name]) for name, case in CASES.items()),
-                      *(vanished_group(name, case, alerts[name]) for name, cases in VANISHED_CASES.items() for case in cases),
+                      make_scenario_group(VANISHED_CASES, alerts, 10),
+                      make_scenario_group(LOSS_CASES, alerts, 30),
+                      make_reasons_group(top),
+                      *(make_rollout_group(nodes, minutes) for nodes, minutes in ((3, 1), (3, 5), (9, 1))),
                       *(bridge_group(name, case, alerts[name]) for name, case in BRIDGE_CASES.items())],
         }))
         for command in (["promtool", "check", "rules", str(folder / "recording.rules.yml"), str(folder / "alerts.rules.yml")],

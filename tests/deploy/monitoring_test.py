@@ -29,7 +29,7 @@ DASHBOARDS = sorted((DEPLOY / "grafana/dashboards").glob("*.json"))
 
 # Names that come from Prometheus, not from a node, and its labels for every series.
 FROM_PROMETHEUS = {"up"}
-SCRAPED = {"instance", "job", "namespace"}  # the last one on Kubernetes
+SCRAPED = {"instance", "job", "namespace", "service"}  # the last two on Kubernetes
 
 
 def rule_expressions(text):
@@ -140,7 +140,7 @@ class Monitoring(OwnBrokerTest):
             for label, value in labels.items():
                 have.setdefault((name, label), set()).add(value)
         origin = {}
-        for rule in re.finditer(r"- record: (\S+)\n +expr: (.*)", RULES[0].read_text()):
+        for rule in re.finditer(r"- record: (\S+)\n +expr: (.*(?:\n {10}.*)*)", RULES[0].read_text()):
             origin[rule.group(1)] = [name for name, _ in selectors(rule.group(2))]
         checked = 0
         for expression in rule_expressions(RULES[1].read_text()):
@@ -213,9 +213,24 @@ class Monitoring(OwnBrokerTest):
                 for expression in dashboard_expressions(path.read_text()):
                     query = expression.replace("$instance", ".*").replace("$__rate_interval", "1m")
                     self.assertIsNotNone(ask("query", query=query), query)
+                    self.assertEqual(value(query), [], "it shows a cluster that was not chosen")
+            # Outside Kubernetes, Grafana finds no namespace and no service.
+            nodes_up = dashboard_expressions((DEPLOY / "grafana/dashboards/overview.json").read_text())[0]
+            wait_for(lambda: value(re.sub(r"\$namespace|\$service", "", nodes_up).replace("$instance", ".*")) == [1.0],
+                     "one node up")
 
 
 class PromqlOfOurs(unittest.TestCase):
+    def test_rules_keep_the_labels_of_the_cluster(self):
+        for expression in (one for path in RULES for one in rule_expressions(path.read_text())):
+            self.assertNotRegex(expression, r"\b(by|on) \((?!job, namespace, service)|\b(sum|min|max|avg|count|group) ?\(")
+
+    def test_dashboards_select_one_cluster(self):
+        for expression in (one for path in DASHBOARDS for one in dashboard_expressions(path.read_text())):
+            for _, matchers in selectors(expression):
+                self.assertEqual([matchers.get("namespace"), matchers.get("service")],
+                                 [("=", "$namespace"), ("=", "$service")], expression)
+
     def test_series_and_matchers_are_found(self):
         self.assertEqual(selectors('sum by (a) (rate(ternmq_x_total{reason=~"a|b",instance=~"$instance"}[5m])) > up'),
                          [("ternmq_x_total", {"reason": ("=~", "a|b"), "instance": ("=~", "$instance")}), ("up", {})])
