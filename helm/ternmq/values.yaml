@@ -275,4 +275,9 @@ networkPolicy:
 
 # Both require the Prometheus Operator CRDs. Scraping also requires admin.tokenSecret.
 serviceMonitor: {enabled: false, interval: 15s, labels: {}}
-prometheusRule: {enabled: false, labels: {}}
+prometheusRule:
+  # With serviceMonitor, the rules cover only this release. Without it, they cover every target of the job ternmq.
+  enabled: false
+  labels: {}
+  # Changes to single alerts, by name: enabled, expr, for, labels and annotations. Example: {TernmqSlowSync: {for: 30m}}
+  alerts: {}
