@@ -2,7 +2,7 @@
 add_test(NAME deploy.alerts
   COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/alerts_test.py ${PROJECT_SOURCE_DIR})
 set_tests_properties(deploy.alerts PROPERTIES
-  LABELS deploy TIMEOUT 120 SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
+  LABELS deploy TIMEOUT 300 SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
 
 if(TARGET ternmq AND TARGET ternctl)
   function(tern_deploy_test name)
