@@ -2,7 +2,7 @@
 
 # Number of nodes, from 1 to 32. Three tolerate one failure. Five tolerate two if installed with that number, or with
 # config.cluster.replication_factor: 5. Replicas and leaders are spread over all nodes.
-# Read "Scaling" in README.md before you change it.
+# 0 stops all pods and keeps their data. Read "Scaling" in README.md before you change it.
 replicaCount: 1
 
 # A Job runs before every upgrade and rollback. If replicaCount is lower than before, it removes the last nodes from the
@@ -62,6 +62,7 @@ ipv6: false
 # Client listeners. Each also accepts:
 #   servicePort: 443      the Service's port, if it differs from the container's
 #   nodePort: 31883       with service.type NodePort or LoadBalancer
+#   appProtocol: tcp      the Service port's appProtocol, for service meshes and gateways
 #   internal: true        move it to the ClusterIP Service NAME-internal, so that service.type does not expose it
 #   proxyProtocol: true   require a PROXY header (v1 or v2) from trustedProxies, and reject all other connections
 #   forwardedFor: true    ws and wss: take the client's address from the X-Forwarded-For header of trustedProxies
@@ -71,6 +72,8 @@ listeners:
   mqtts: {enabled: false, port: 8883}
   ws: {enabled: false, port: 8083, path: /mqtt}
   wss: {enabled: false, port: 8084, path: /mqtt}
+# Further listeners, with the same keys and a name and type, such as {name: legacy, type: mqtts, port: 8884}.
+extraListeners: []
 
 # Networks of the load balancers and ingress controllers that may report a client's address, such as 10.0.0.0/8.
 trustedProxies: []
@@ -85,8 +88,12 @@ tls:
   certManager:
     enabled: false
     issuerRef: {name: "", kind: Issuer, group: cert-manager.io}
-    # External DNS names, such as mqtt.example.org. The Service names are added automatically.
+    # External DNS names, such as mqtt.example.org.
     dnsNames: []
+    # Also request the Services' names inside the cluster. Set false for a public CA such as Let's Encrypt, which refuses them.
+    serviceNames: true
+    # ECDSA, or RSA for older devices. `size` defaults to 256 or 2048 bits.
+    privateKey: {algorithm: ECDSA}
     duration: 2160h
     # Keep this above two weeks, when the TernmqCertificateExpires alert fires.
     renewBefore: 720h
@@ -174,6 +181,7 @@ extraVolumeMounts: []
 initContainers: []
 sidecars: []
 
+# Of an installed release, only retentionPolicy can simply be changed. For the rest, see "Growing the volumes" in README.md.
 persistence:
   # false: data is lost when the pod is deleted. For testing only.
   enabled: true
@@ -181,6 +189,12 @@ persistence:
   # Empty: the default StorageClass.
   storageClass: ""
   accessModes: [ReadWriteOnce]
+  # Added to new claims.
+  labels: {}
+  annotations: {}
+  # Claims are kept by default. whenDeleted: Delete removes them with the release, and whenScaled: Delete with the pods of a
+  # scale-down. With the latter, `kubectl scale --replicas=0` deletes all data.
+  retentionPolicy: {}
 
 # The Service for clients. Apart from labels and annotations, these are the fields of its spec; empty ones are left out.
 service:
@@ -190,6 +204,7 @@ service:
   # Local preserves client source addresses behind a load balancer.
   externalTrafficPolicy: ""
   internalTrafficPolicy: ""
+  trafficDistribution: ""
   loadBalancerSourceRanges: []
   loadBalancerIP: ""
   loadBalancerClass: ""
@@ -220,10 +235,15 @@ preStopSeconds: 5
 
 # RollingUpdate, optionally with rollingUpdate.partition for a canary, or OnDelete.
 updateStrategy: {type: RollingUpdate}
+# How long a restarted pod must be ready before the next one restarts. null: 10 in a cluster, otherwise 0.
+minReadySeconds: null
 
 # With three or more nodes, preserves quorum while Kubernetes nodes are drained. With one or two it allows one eviction
 # at a time, and the broker is unavailable until that pod is back.
-podDisruptionBudget: {enabled: true}
+podDisruptionBudget:
+  enabled: true
+  # AlwaysAllow lets a drain evict unready pods even when the budget is used up.
+  unhealthyPodEvictionPolicy: ""
 
 probes:
   # Passes once the admin port is open, which is the first step of a start.
@@ -269,12 +289,12 @@ networkPolicy:
   # Allows only this ingress: clients to the listeners, monitoring to the admin port, and traffic between the nodes.
   enabled: false
   # Lists of NetworkPolicyPeer objects. Empty: any source. Include the ingress controller in clientsFrom for ingress.ws,
-  # and in monitoringFrom for ingress.console.
+  # and in monitoringFrom for ingress.console. The chart's own Jobs and test pod are always admitted.
   clientsFrom: []
   monitoringFrom: []
 
 # Both require the Prometheus Operator CRDs. Scraping also requires admin.tokenSecret.
-serviceMonitor: {enabled: false, interval: 15s, labels: {}}
+serviceMonitor: {enabled: false, interval: 15s, labels: {}, metricRelabelings: []}
 prometheusRule:
   # With serviceMonitor, the rules cover only this release. Without it, they cover every target of the job ternmq.
   enabled: false

@@ -14,6 +14,7 @@ from helm_test import CHART, HERE, SETS, TERNCTL, TOKEN, TOP, main, manifests, n
 from harness import broker_program
 
 NINE = SETS["nine nodes"]
+PUBLIC = SETS["public"]
 SELECTOR = {"app.kubernetes.io/name": "ternmq", "app.kubernetes.io/instance": "release"}
 REFUSED = [
     ({"config": {"mqqt": {}}}, "at '/config': additional properties 'mqqt' not allowed"),
@@ -37,6 +38,16 @@ REFUSED = [
     ({"updateStrategy": {"rollingUpdate": {"maxUnavailable": 2}}}, "at '/updateStrategy/rollingUpdate/maxUnavailable'"),
 ]
 INCONSISTENT = [
+    ({**PUBLIC, "replicaCount": 0}, "replicaCount 0 would delete all data"),
+    ({"resources": {"requests": {"memory": "1.1G"}}}, "resources.requests.memory is 1.1G, which exceeds"),
+    ({"config": {"node": {"memory": "1025 MiB"}}}, "config.node.memory is 1025 MiB, which exceeds resources.limits.memory (1Gi)"),
+    ({"config": {"node.memory": 2**31}}, "config.node.memory is"),
+    ({"config": {"admin": {"http": "127.0.0.1:18080"}}}, "which the probes would not reach"),
+    ({"config": {"admin.http": "127.0.0.1:8080"}, "admin": TOKEN}, "which the probes would not reach"),
+    ({"tls": {"certManager": {**PUBLIC["tls"]["certManager"], "dnsNames": []}}}, "the certificate would have no name"),
+    ({"tls": {"certManager": {"privateKey": {"size": 2048}}}}, "privateKey.size must be 256"),
+    ({"extraListeners": [{"name": "mqtt", "type": "mqtt", "port": 1884}]}, "extraListeners[0].name is mqtt"),
+    ({"extraListeners": [{"name": "a", "type": "mqtts", "port": 8884}]}, "need a certificate"),
     ({"listeners": {"mqtt": {"proxyProtocol": True}}}, "listeners.mqtt.proxyProtocol needs trustedProxies"),
     ({"listeners": {"mqtt": {"nodePort": 31883}}}, "listeners.mqtt.nodePort needs service.type"),
     ({"listeners": {"mqtt": {"config": {"bind": "1884"}}}}, "listeners.mqtt.config.bind: cannot be set"),
@@ -128,10 +139,52 @@ class Values(unittest.TestCase):
             values = {**NINE, "replicaCount": count}
             return {**find(values, "StatefulSet")["spec"], "replicas": None}, of_kind(manifests(values), "Certificate")
 
-        for count in (2, 3, 5, 32):
+        for count in (0, 2, 3, 5, 32):
             self.assertEqual(get_stable_parts(count), get_stable_parts(9), count)
         templates = [find({**NINE, "config": {"cluster": {"replace_after": "1h"}}}, "StatefulSet"), find(NINE, "StatefulSet")]
         self.assertNotEqual(*(each["spec"]["template"] for each in templates))
+
+    def test_scaling_to_zero_removes_no_member(self):
+        values = {**NINE, "replicaCount": 0}
+        self.assertEqual((find(values, "StatefulSet")["spec"]["replicas"], of_kind(manifests(values), "Job")), (0, []))
+        self.assertIn("THE BROKER IS STOPPED", notes(values))
+
+    def test_memory_up_to_the_limit_and_a_reachable_admin_address_are_accepted(self):
+        for values in ({"resources": {"requests": {"memory": "858993459200m"}}, "config": {"node": {"memory": "1024MiB"}}},
+                       {"resources": {"requests": {"memory": "2Gi"}, "limits": None}},
+                       {"admin": TOKEN, "config": {"admin": {"http": "*:8080"}}}):
+            self.assertEqual(render(values)[::2], (0, ""), values)
+
+    def test_a_certificate_for_a_public_ca_and_older_devices(self):
+        spec = find(PUBLIC, "Certificate")["spec"]
+        self.assertEqual(spec["dnsNames"], ["mqtt.example.org"])
+        self.assertEqual(spec["privateKey"], {"algorithm": "RSA", "size": 2048, "rotationPolicy": "Always"})
+        self.assertIn("key encipherment", spec["usages"])
+
+    def test_the_network_policy_admits_the_pods_of_the_chart(self):
+        clients, admin, _ = find(PUBLIC, "NetworkPolicy")["spec"]["ingress"]
+        jobs = [(admin, job["spec"]["template"]) for job in of_kind(manifests(PUBLIC), "Job")]
+        for rule, pod in [(clients, find(PUBLIC, "Pod")), *jobs]:
+            self.assertIn({"podSelector": {"matchLabels": pod["metadata"]["labels"]}}, rule["from"])
+
+    def test_a_second_listener_of_one_type(self):
+        _, first, second = yaml.safe_load(get_config_text(PUBLIC))["listeners"]
+        self.assertEqual(second, {**first, "bind": "0.0.0.0:8884", "max_connections": 20000000})
+        ports = find(PUBLIC, "Service", "release-ternmq")["spec"]["ports"]
+        self.assertEqual([(port["targetPort"], port["port"], port.get("appProtocol")) for port in ports[1:]],
+                         [("mqtts", 8883, "tls"), ("devices", 8884, None)])
+        self.assertIn({"port": "devices", "protocol": "TCP"}, find(PUBLIC, "NetworkPolicy")["spec"]["ingress"][0]["ports"])
+
+    def test_fields_of_kubernetes_are_passed_through(self):
+        spec = find(PUBLIC, "StatefulSet")["spec"]
+        self.assertEqual((spec["minReadySeconds"], spec["persistentVolumeClaimRetentionPolicy"]), (0, {"whenScaled": "Delete"}))
+        self.assertEqual(spec["volumeClaimTemplates"][0]["metadata"],
+                         {"name": "data", "labels": {**SELECTOR, "backup": "no"}, "annotations": {"a": "b"}})
+        self.assertEqual(find(PUBLIC, "PodDisruptionBudget")["spec"]["unhealthyPodEvictionPolicy"], "AlwaysAllow")
+        service = find({"service": {"trafficDistribution": "PreferClose"}}, "Service", "release-ternmq")
+        self.assertEqual(service["spec"]["trafficDistribution"], "PreferClose")
+        self.assertEqual(find(PUBLIC, "ServiceMonitor")["spec"]["endpoints"][0]["metricRelabelings"],
+                         PUBLIC["serviceMonitor"]["metricRelabelings"])
 
     def test_no_template_asks_the_cluster(self):
         for path in (CHART / "templates").rglob("*.*"):

@@ -104,6 +104,17 @@ SETS = {
                       "wss": {"enabled": True, "internal": True}},
         "tls": {"certManager": ISSUER}, "auth": USERS, "service": {"type": "LoadBalancer"},
         "ingress": {"ws": {"enabled": True, "hosts": ["mqtt.example.org"]}}},
+    "public": {
+        "replicaCount": 3, "auth": USERS, "admin": TOKEN, "minReadySeconds": 0,
+        "listeners": {"mqtts": {"enabled": True, "appProtocol": "tls"}},
+        "extraListeners": [{"name": "devices", "type": "mqtts", "port": 8884, "config": {"max_connections": 20000000}}],
+        "tls": {"certManager": {**ISSUER, "dnsNames": ["mqtt.example.org"], "serviceNames": False,
+                                "privateKey": {"algorithm": "RSA"}}},
+        "persistence": {"labels": {"backup": "no"}, "annotations": {"a": "b"}, "retentionPolicy": {"whenScaled": "Delete"}},
+        "podDisruptionBudget": {"unhealthyPodEvictionPolicy": "AlwaysAllow"},
+        "networkPolicy": {"enabled": True, "clientsFrom": [{"ipBlock": {"cidr": "192.0.2.0/24"}}],
+                          "monitoringFrom": [{"ipBlock": {"cidr": "192.0.2.0/24"}}]},
+        "serviceMonitor": {"enabled": True, "metricRelabelings": [{"action": "labeldrop", "regex": "container"}]}},
     "two nodes": {"replicaCount": 2, "auth": USERS},
     "nine nodes": {
         "replicaCount": 9, "auth": USERS, "ipv6": True, "clusterDomain": "k8s.example.org", "trustedProxies": ["10.0.0.0/8"],
@@ -130,7 +141,7 @@ SETS = {
 }
 # (values, what the refusal must say)
 BAD = [
-    ({"replicaCount": 0}, "at '/replicaCount': minimum: got 0, want 1"),
+    ({"replicaCount": -1}, "at '/replicaCount': minimum: got -1, want 0"),
     ({"replicaCount": 33}, "at '/replicaCount': maximum: got 33, want 32"),
     ({"replicaCount": "3"}, "at '/replicaCount': got string, want integer"),
     ({"replicaCount": 3, "persistence": {"enabled": False}}, "every pod restart would lose a replica"),

@@ -4,6 +4,9 @@
 {{- if and (gt $count 1) (not .Values.persistence.enabled) -}}
 {{- fail (printf "persistence.enabled is false and replicaCount is %d: every pod restart would lose a replica, and two at once could lose all data. Enable persistence or set replicaCount to 1" $count) -}}
 {{- end -}}
+{{- if and (eq $count 0) (eq (toString (.Values.persistence.retentionPolicy).whenScaled) "Delete") -}}
+{{- fail "replicaCount 0 would delete all data, because persistence.retentionPolicy.whenScaled is Delete; set it to Retain first" -}}
+{{- end -}}
 {{- range $key := list "listen" "advertise" "seeds" "expect" "tls" -}}
 {{- if hasKey (default dict $.Values.config.cluster) $key -}}
 {{- fail (printf "config.cluster.%s: cannot be set; the chart generates it from replicaCount and cluster.tls" $key) -}}
@@ -26,14 +29,15 @@
 {{- if gt $count 1 -}}
 {{- $ports = append $ports (include "ternmq.clusterPort" . | int) -}}
 {{- end -}}
-{{- range $type, $listener := .Values.listeners -}}
-{{- if $listener.enabled -}}
-{{- $open = append $open $type -}}
-{{- if has (int $listener.port) $ports -}}
-{{- fail (printf "listeners.%s.port is %d, which is already used by another listener, the admin port or the cluster port" $type (int $listener.port)) -}}
+{{- range include "ternmq.enabledListeners" . | fromYamlArray -}}
+{{- if has .name (concat $open (list "admin" "cluster")) -}}
+{{- fail (printf "%s.name is %s, which another port of the pod already has" .key .name) -}}
 {{- end -}}
-{{- $ports = append $ports (int $listener.port) -}}
+{{- $open = append $open .name -}}
+{{- if has (int .port) $ports -}}
+{{- fail (printf "%s.port is %d, which is already used by another listener, the admin port or the cluster port" .key (int .port)) -}}
 {{- end -}}
+{{- $ports = append $ports (int .port) -}}
 {{- end -}}
 {{- if not $open -}}
 {{- fail "listeners: none is enabled, so no client could connect; enable at least one" -}}
@@ -43,6 +47,13 @@
 {{- end -}}
 {{- if and .Values.tls.certManager.enabled (not .Values.tls.certManager.issuerRef.name) -}}
 {{- fail "tls.certManager needs issuerRef.name, the name of your issuer" -}}
+{{- end -}}
+{{- if and $clients.certManager.enabled (eq (toString $clients.certManager.serviceNames) "false") (not $clients.certManager.dnsNames) -}}
+{{- fail "tls.certManager.serviceNames is false, so the certificate would have no name; set tls.certManager.dnsNames" -}}
+{{- end -}}
+{{- $privateKey := $clients.certManager.privateKey | default dict -}}
+{{- if and $privateKey.size (ne (ge (int $privateKey.size) 2048) (eq (toString $privateKey.algorithm) "RSA")) -}}
+{{- fail "tls.certManager.privateKey.size must be 256, 384 or 521 for ECDSA, and 2048, 3072 or 4096 for RSA" -}}
 {{- end -}}
 {{- if and .Values.tls.requireClientCert (not .Values.tls.clientCa) -}}
 {{- fail "tls.requireClientCert needs tls.clientCa: true, and ca.crt in the secret" -}}
@@ -56,6 +67,7 @@
 {{- include "ternmq.checkNetwork" . -}}
 {{- include "ternmq.checkAdmin" . -}}
 {{- include "ternmq.checkPod" . -}}
+{{- include "ternmq.checkMemory" . -}}
 {{- end -}}
 
 {{- define "ternmq.checkDataDir" -}}
@@ -76,30 +88,31 @@
 {{- define "ternmq.checkNetwork" -}}
 {{- $service := .Values.service -}}
 {{- $ports := list -}}
-{{- range $type, $listener := .Values.listeners -}}
-{{- if $listener.enabled -}}
+{{- range $listener := include "ternmq.enabledListeners" . | fromYamlArray -}}
+{{- if and $listener.forwardedFor (hasPrefix "mqtt" $listener.type) -}}
+{{- fail (printf "%s.forwardedFor needs the type ws or wss; use proxyProtocol" $listener.key) -}}
+{{- end -}}
 {{- range $key := list "proxyProtocol" "forwardedFor" -}}
 {{- if and (index $listener $key) (not $.Values.trustedProxies) -}}
-{{- fail (printf "listeners.%s.%s needs trustedProxies: list the networks of your load balancers, because the header can claim any client address" $type $key) -}}
+{{- fail (printf "%s.%s needs trustedProxies: list the networks of your load balancers, because the header can claim any client address" $listener.key $key) -}}
 {{- end -}}
 {{- end -}}
 {{- range $key := list "type" "bind" "path" -}}
 {{- if hasKey ($listener.config | default dict) $key -}}
-{{- fail (printf "listeners.%s.config.%s: cannot be set; the chart generates it from listeners.%s" $type $key $type) -}}
+{{- fail (printf "%s.config.%s: cannot be set; the chart generates it from %s" $listener.key $key $listener.key) -}}
 {{- end -}}
 {{- end -}}
 {{- if and $listener.nodePort $listener.internal -}}
-{{- fail (printf "listeners.%s.nodePort would expose an internal listener; remove nodePort or internal" $type) -}}
+{{- fail (printf "%s.nodePort would expose an internal listener; remove nodePort or internal" $listener.key) -}}
 {{- end -}}
 {{- if and $listener.nodePort (eq $service.type "ClusterIP") -}}
-{{- fail (printf "listeners.%s.nodePort needs service.type NodePort or LoadBalancer" $type) -}}
+{{- fail (printf "%s.nodePort needs service.type NodePort or LoadBalancer" $listener.key) -}}
 {{- end -}}
 {{- $port := include "ternmq.servicePort" $listener -}}
 {{- if has $port $ports -}}
-{{- fail (printf "listeners.%s.servicePort is %s, which the Service already uses for another listener" $type $port) -}}
+{{- fail (printf "%s.servicePort is %s, which the Service already uses for another listener" $listener.key $port) -}}
 {{- end -}}
 {{- $ports = append $ports $port -}}
-{{- end -}}
 {{- end -}}
 {{- if not (include "ternmq.servicePorts" (list . false)) -}}
 {{- fail "listeners: all are internal, so the Service would have no port; remove internal and use service.type ClusterIP" -}}
@@ -123,6 +136,16 @@
 {{- end -}}
 
 {{- define "ternmq.checkAdmin" -}}
+{{- $settings := include "ternmq.flatten" (list .Values.config "") | fromYaml -}}
+{{- if hasKey $settings "admin.http" -}}
+{{- $address := get $settings "admin.http" | toString -}}
+{{- /* With a token the probes connect to the pod's address, and otherwise to 127.0.0.1. */ -}}
+{{- $hosts := ternary (list "127.0.0.1:" "localhost:" "") (list "[::]:") (empty .Values.admin.tokenSecret.name) | concat (list "0.0.0.0:" "*:") -}}
+{{- $port := toString .Values.admin.port -}}
+{{- if not (and (hasSuffix $port $address) (has (trimSuffix $port $address) $hosts)) -}}
+{{- fail (printf "config.admin.http is %q, which the probes would not reach; remove it, and use admin.port and admin.tokenSecret" $address) -}}
+{{- end -}}
+{{- end -}}
 {{- if not .Values.admin.tokenSecret.name -}}
 {{- if ((.Values.ingress).console).enabled -}}
 {{- fail "ingress.console needs admin.tokenSecret.name: without a token the admin port is reachable only inside the pod" -}}
@@ -152,12 +175,36 @@
 {{- end -}}
 {{- end -}}
 {{- range .Values.extraVolumes -}}
-{{- if regexMatch "^(data|config|tls|nodes|users|acl|admin|admin-tls|(bridge|hook)-[0-9]+)$" .name -}}
+{{- if regexMatch "^(data|config|tls|nodes|users|acl|admin|admin-tls|(bridge|hook|sink)-[0-9]+)$" .name -}}
 {{- fail (printf "extraVolumes: the chart uses the name %s for a volume of its own; choose another" .name) -}}
 {{- end -}}
 {{- end -}}
 {{- $strategy := .Values.updateStrategy | default dict -}}
 {{- if and $strategy.rollingUpdate (eq (toString $strategy.type) "OnDelete") -}}
 {{- fail "updateStrategy.rollingUpdate needs updateStrategy.type RollingUpdate" -}}
+{{- end -}}
+{{- end -}}
+
+{{- /* The bytes of a size such as 1.5Gi, 2 GB or 1e9. Dot: the size. */ -}}
+{{- define "ternmq.bytes" -}}
+{{- $size := toString . | nospace | lower | trimSuffix "b" -}}
+{{- $unit := regexFind "[kmgtp]i?$" $size -}}
+{{- $bytes := trimSuffix $unit $size | float64 -}}
+{{- range get (dict "k" 1 "m" 2 "g" 3 "t" 4 "p" 5) (trunc 1 $unit) | int | until -}}
+{{- $bytes = mulf $bytes (ternary 1024 1000 (hasSuffix "i" $unit)) -}}
+{{- end -}}
+{{- int64 $bytes -}}
+{{- end -}}
+
+{{- define "ternmq.checkMemory" -}}
+{{- with $limit := ((.Values.resources).limits).memory -}}
+{{- $request := ($.Values.resources.requests).memory | toString -}}
+{{- $budget := get (include "ternmq.flatten" (list $.Values.config "") | fromYaml) "node.memory" -}}
+{{- /* To Kubernetes, m means a thousandth. */ -}}
+{{- range $key, $size := dict "resources.requests.memory" ($request | replace "m" "e-3") "config.node.memory" $budget -}}
+{{- if gt (include "ternmq.bytes" $size | int64) (include "ternmq.bytes" $limit | int64) -}}
+{{- fail (printf "%s is %v, which exceeds resources.limits.memory (%v); raise the limit too" $key $size $limit) -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}

@@ -47,9 +47,28 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- with .Values.image.digest }}@{{ . }}{{ end -}}
 {{- end -}}
 
+{{- /* Not empty for a cluster. A release that is scaled to zero keeps the objects of one, which its stopping pods may need. */ -}}
+{{- define "ternmq.isCluster" -}}
+{{- if ne (int .Values.replicaCount) 1 -}}yes{{- end -}}
+{{- end -}}
+
+{{- /* The values of all enabled listeners, a YAML list. Each has a name, a type, and its key for error messages. */ -}}
+{{- define "ternmq.enabledListeners" -}}
+{{- range $type, $listener := .Values.listeners }}
+{{- if $listener.enabled }}
+- {{ merge (dict "name" $type "type" $type "key" (print "listeners." $type)) $listener | toJson }}
+{{- end }}
+{{- end }}
+{{- range $i, $listener := .Values.extraListeners }}
+- {{ merge (dict "key" (printf "extraListeners[%d]" $i)) $listener (dict "path" "/mqtt") | toJson }}
+{{- end }}
+{{- end -}}
+
 {{- /* Not empty where some listener needs a certificate. */ -}}
 {{- define "ternmq.hasTls" -}}
-{{- if or .Values.listeners.mqtts.enabled .Values.listeners.wss.enabled -}}yes{{- end -}}
+{{- range include "ternmq.enabledListeners" . | fromYamlArray -}}
+{{- if has .type (list "mqtts" "wss") -}}yes{{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{- define "ternmq.tlsSecret" -}}
@@ -62,7 +81,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- /* Not empty where nodes show one another certificates. */ -}}
 {{- define "ternmq.hasClusterTls" -}}
 {{- $tls := .Values.cluster.tls -}}
-{{- if and (gt (int .Values.replicaCount) 1) (or $tls.secretName $tls.certManager.enabled) -}}yes{{- end -}}
+{{- if and (include "ternmq.isCluster" .) (or $tls.secretName $tls.certManager.enabled) -}}yes{{- end -}}
 {{- end -}}
 
 {{- define "ternmq.clusterTlsSecret" -}}
@@ -81,7 +100,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 others from forming a second cluster. Up to five pods, all are expected. Beyond that, which cluster.expect cannot express, three
 become the first members, and each seed is listed three times: no vote takes place while `expect` entries are silent. */ -}}
 {{- define "ternmq.bootstrap" -}}
-{{- $count := int .Values.replicaCount -}}
+{{- $count := int .Values.replicaCount | default 3 -}}
 {{- $expect := ternary 3 $count (gt $count 5) -}}
 expect: {{ $expect }}
 seeds:
@@ -92,11 +111,11 @@ seeds:
   {{- end }}
 {{- end -}}
 
-{{- /* What the chart generates for one listener. Dot: a list of root and type. */ -}}
+{{- /* What the chart generates for one listener. Dot: a list of root and the listener's values. */ -}}
 {{- define "ternmq.listener" -}}
 {{- $root := index . 0 -}}
-{{- $type := index . 1 -}}
-{{- $listener := index $root.Values.listeners $type -}}
+{{- $listener := index . 1 -}}
+{{- $type := $listener.type -}}
 type: {{ $type }}
 bind: "{{ include "ternmq.anyHost" $root }}:{{ $listener.port }}"
 {{- if $listener.proxyProtocol }}
@@ -122,11 +141,8 @@ tls:
 
 {{- /* The listeners as the configuration has them, a YAML list. */ -}}
 {{- define "ternmq.listeners" -}}
-{{- range $type := list "mqtt" "mqtts" "ws" "wss" -}}
-{{- $listener := index $.Values.listeners $type -}}
-{{- if $listener.enabled }}
-- {{ mergeOverwrite (include "ternmq.listener" (list $ $type) | fromYaml) ($listener.config | default dict | deepCopy) | toJson }}
-{{- end -}}
+{{- range include "ternmq.enabledListeners" . | fromYamlArray }}
+- {{ mergeOverwrite (include "ternmq.listener" (list $ .) | fromYaml) (.config | default dict) | toJson }}
 {{- end -}}
 {{- end -}}
 
@@ -155,7 +171,7 @@ admin:
     cert: /etc/ternmq/admin-tls/tls.crt
     key: /etc/ternmq/admin-tls/tls.key
   {{- end }}
-{{- if gt (int .Values.replicaCount) 1 }}
+{{- if include "ternmq.isCluster" . }}
 cluster:
   listen: "{{ if .Values.ipv6 }}[::]{{ else }}0.0.0.0{{ end }}:{{ include "ternmq.clusterPort" . }}"
   {{- include "ternmq.bootstrap" . | nindent 2 }}
@@ -181,6 +197,18 @@ log:
 {{- $_ := set $config.log "level" "off" -}}
 {{- end -}}
 {{- toYaml $config -}}
+{{- end -}}
+
+{{- /* Settings as a YAML map with dotted keys, however they were nested. Lists stay whole. Dot: a list of a map and a key prefix. */ -}}
+{{- define "ternmq.flatten" -}}
+{{- $prefix := index . 1 -}}
+{{- range $key, $value := index . 0 }}
+{{- if kindIs "map" $value }}
+{{- include "ternmq.flatten" (list $value (print $prefix $key ".")) }}
+{{- else if not (kindIs "invalid" $value) }}
+{{ print $prefix $key | quote }}: {{ toJson $value }}
+{{- end }}
+{{- end }}
 {{- end -}}
 
 {{- /* How a probe asks: over the network where the admin port is open, else inside. Dot: a list of root and path. */ -}}
@@ -242,13 +270,15 @@ exec:
 {{- define "ternmq.servicePorts" -}}
 {{- $root := index . 0 -}}
 {{- $internal := index . 1 -}}
-{{- range $type := list "mqtt" "mqtts" "ws" "wss" }}
-{{- $listener := index $root.Values.listeners $type }}
-{{- if and $listener.enabled (eq $internal ($listener.internal | default false)) }}
-- name: {{ $type }}
+{{- range $listener := include "ternmq.enabledListeners" $root | fromYamlArray }}
+{{- if eq $internal ($listener.internal | default false) }}
+- name: {{ $listener.name }}
   port: {{ include "ternmq.servicePort" $listener }}
-  targetPort: {{ $type }}
+  targetPort: {{ $listener.name }}
   protocol: TCP
+  {{- with $listener.appProtocol }}
+  appProtocol: {{ quote . }}
+  {{- end }}
   {{- with $listener.nodePort }}
   nodePort: {{ . }}
   {{- end }}

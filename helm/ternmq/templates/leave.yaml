@@ -70,7 +70,8 @@ template:
         {{- end }}
 {{- end -}}
 
-{{- if ne (toString (.Values.scaleDown).enabled) "false" }}
+{{- /* Scaling to zero only stops the nodes: they remain members. */ -}}
+{{- if and (int .Values.replicaCount) (ne (toString (.Values.scaleDown).enabled) "false") }}
 {{- $spec := include "ternmq.leaveSpec" . }}
 apiVersion: batch/v1
 kind: Job

@@ -11,13 +11,14 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - ports:
-        {{- range $type := list "mqtt" "mqtts" "ws" "wss" }}
-        {{- if (index $.Values.listeners $type).enabled }}
-        - {port: {{ $type }}, protocol: TCP}
-        {{- end }}
+        {{- range include "ternmq.enabledListeners" . | fromYamlArray }}
+        - {port: {{ .name }}, protocol: TCP}
         {{- end }}
       {{- with .Values.networkPolicy.clientsFrom }}
-      from: {{- toYaml . | nindent 8 }}
+      from:
+        {{- toYaml . | nindent 8 }}
+        - podSelector:
+            matchLabels: {{- include "ternmq.hookPodLabels" (list $ "test") | nindent 14 }}
       {{- end }}
     - ports:
         - {port: admin, protocol: TCP}
@@ -27,7 +28,7 @@ spec:
         - podSelector:
             matchLabels: {{- include "ternmq.hookPodLabels" (list $ "leave") | nindent 14 }}
       {{- end }}
-    {{- if gt (int .Values.replicaCount) 1 }}
+    {{- if include "ternmq.isCluster" . }}
     - ports:
         - {port: cluster, protocol: TCP}
       from:

@@ -8,6 +8,9 @@ metadata:
 spec:
   # Any two pods may host replicas of the same shard, so evicting two at once could cost it its quorum.
   maxUnavailable: 1
+  {{- with .Values.podDisruptionBudget.unhealthyPodEvictionPolicy }}
+  unhealthyPodEvictionPolicy: {{ . }}
+  {{- end }}
   selector:
     matchLabels: {{- include "ternmq.selectorLabels" . | nindent 6 }}
 {{- end }}

@@ -12,6 +12,6 @@ spec:
   selector: {{- include "ternmq.selectorLabels" . | nindent 4 }}
   ports:
     - {name: admin, port: {{ .Values.admin.port }}, targetPort: admin, protocol: TCP}
-    {{- if gt (int .Values.replicaCount) 1 }}
+    {{- if include "ternmq.isCluster" . }}
     - {name: cluster, port: {{ include "ternmq.clusterPort" . }}, targetPort: cluster, protocol: TCP}
     {{- end }}

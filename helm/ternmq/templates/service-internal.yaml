@@ -7,7 +7,7 @@ metadata:
   labels: {{- merge (dict "app.kubernetes.io/component" "internal") (include "ternmq.labels" $ | fromYaml) | toYaml | nindent 4 }}
   {{- include "ternmq.annotations" (list $ nil) }}
 spec:
-  {{- range $key := list "ipFamilyPolicy" "ipFamilies" }}
+  {{- range $key := list "ipFamilyPolicy" "ipFamilies" "trafficDistribution" }}
   {{- with index $.Values.service $key }}
   {{- dict $key . | toYaml | nindent 2 }}
   {{- end }}

@@ -14,6 +14,9 @@ spec:
     - port: admin
       path: /metrics
       interval: {{ .Values.serviceMonitor.interval }}
+      {{- with .Values.serviceMonitor.metricRelabelings }}
+      metricRelabelings: {{- toYaml . | nindent 8 }}
+      {{- end }}
       {{- if include "ternmq.hasAdminTls" . }}
       scheme: https
       tlsConfig:

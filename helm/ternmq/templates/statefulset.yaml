@@ -11,8 +11,10 @@ spec:
   # Pods start in parallel, because a node becomes ready only with a quorum.
   podManagementPolicy: Parallel
   updateStrategy: {{- .Values.updateStrategy | default (dict "type" "RollingUpdate") | toYaml | nindent 4 }}
-  {{- if gt (int .Values.replicaCount) 1 }}
-  # Gives a restarted node time to catch up before the next one restarts.
+  {{- if not (kindIs "invalid" .Values.minReadySeconds) }}
+  minReadySeconds: {{ .Values.minReadySeconds }}
+  {{- else if include "ternmq.isCluster" . }}
+  # Gives load balancers time to notice a restarted pod before the next one stops.
   minReadySeconds: 10
   {{- end }}
   selector:
@@ -69,7 +71,7 @@ spec:
             # The node name is the pod name.
             - name: TERNMQ_NODE__NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            {{- if gt (int .Values.replicaCount) 1 }}
+            {{- if include "ternmq.isCluster" . }}
             # A node that has left the cluster rejoins in a new pod, but not after a container restart.
             - name: TERNMQ_NODE__INSTANCE
               valueFrom: {fieldRef: {fieldPath: metadata.uid}}
@@ -87,14 +89,11 @@ spec:
           envFrom: {{- toYaml . | nindent 12 }}
           {{- end }}
           ports:
-            {{- range $type := list "mqtt" "mqtts" "ws" "wss" }}
-            {{- $listener := index $.Values.listeners $type }}
-            {{- if $listener.enabled }}
-            - {name: {{ $type }}, containerPort: {{ $listener.port }}, protocol: TCP}
-            {{- end }}
+            {{- range include "ternmq.enabledListeners" . | fromYamlArray }}
+            - {name: {{ .name }}, containerPort: {{ .port }}, protocol: TCP}
             {{- end }}
             - {name: admin, containerPort: {{ .Values.admin.port }}, protocol: TCP}
-            {{- if gt (int .Values.replicaCount) 1 }}
+            {{- if include "ternmq.isCluster" . }}
             - {name: cluster, containerPort: {{ include "ternmq.clusterPort" . }}, protocol: TCP}
             {{- end }}
           startupProbe:
@@ -196,14 +195,19 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
   {{- if .Values.persistence.enabled }}
-  # Kubernetes keeps these volumes when the release is upgraded, scaled down or deleted.
+  {{- with .Values.persistence.retentionPolicy }}
+  persistentVolumeClaimRetentionPolicy: {{- toYaml . | nindent 4 }}
+  {{- end }}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
       metadata:
         name: data
         labels:
-          {{- include "ternmq.selectorLabels" . | nindent 10 }}
+          {{- merge (include "ternmq.selectorLabels" . | fromYaml) (.Values.persistence.labels | default dict) | toYaml | nindent 10 }}
+        {{- with .Values.persistence.annotations }}
+        annotations: {{- toYaml . | nindent 10 }}
+        {{- end }}
       spec:
         accessModes: {{- toYaml .Values.persistence.accessModes | nindent 10 }}
         {{- with .Values.persistence.storageClass }}

@@ -1,11 +1,6 @@
 {{- /* helm test: says CONNECT and expects a CONNACK, also if it refuses; over TLS or PROXY only that somebody listens. */ -}}
-{{- $listener := .Values.listeners.mqtt }}
-{{- $plain := and .Values.listeners.mqtt.enabled (not .Values.listeners.mqtt.proxyProtocol) }}
-{{- if not .Values.listeners.mqtt.enabled }}
-{{- range $type := list "wss" "ws" "mqtts" }}
-{{- if (index $.Values.listeners $type).enabled }}{{ $listener = index $.Values.listeners $type }}{{ end }}
-{{- end }}
-{{- end }}
+{{- $listener := include "ternmq.enabledListeners" . | fromYamlArray | first | default dict }}
+{{- $plain := and (eq (toString $listener.type) "mqtt") (not $listener.proxyProtocol) }}
 apiVersion: v1
 kind: Pod
 metadata:
