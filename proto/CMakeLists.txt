@@ -17,6 +17,7 @@ set(admin_protos
   ternmq/admin/v1/feed.proto
   ternmq/admin/v1/overview.proto
   ternmq/admin/v1/problems.proto
+  ternmq/admin/v1/rebalance.proto
   ternmq/admin/v1/search.proto
   ternmq/admin/v1/sinks.proto
   ternmq/admin/v1/streams.proto

@@ -29,6 +29,8 @@ constexpr Setting<Settings> kNodeSettings[] = {
    "Failure domain of this node, such as an availability zone or a rack. The replicas of a shard are spread over as many zones as possible. Empty: the node shares a zone with no other."},
   {"node.role", [](S& s) -> Field { return &s.node.role; }, kPlain, {}, kRestart,
    "An arbiter hosts replicas and votes, but opens no MQTT listeners and leads only while no server can. Two servers and an arbiter survive the loss of any one node."},
+  {"node.shutdown_drain", [](S& s) -> Field { return &s.node.shutdown_drain; }, kPlain, {0, 3600}, kRestart,
+   "Longest time over which a stopping cluster node disconnects its clients, at 50 per second or more. Keep it well below the time after which the supervisor kills the process. 0: all at once."},
   {"node.threads", [](S& s) -> Field { return &s.node.threads; }, kPlain, {0, 1023}, kRestart,
    "Number of reactors, the event-loop threads that serve clients. 0: one per CPU that the affinity mask and the cgroup's CPU limit allow."},
   {"node.workers", [](S& s) -> Field { return &s.node.workers; }, kPlain, {0, 256}, kRestart,

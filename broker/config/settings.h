@@ -50,6 +50,7 @@ struct Node {
   std::uint32_t max_handshakes = 2000;  // at once
   std::string zone;                     // failure domain; empty: unknown
   NodeRole role = NodeRole::kServer;
+  std::chrono::seconds shutdown_drain{5};
 };
 
 enum class ListenerType : std::uint8_t { kMqtt, kMqtts, kWs, kWss };

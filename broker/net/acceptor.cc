@@ -132,7 +132,9 @@ bool Acceptor::AcceptFrom(Listener& listener, int fd) {
       case Reception::Result::kGone:
         break;
       case Reception::Result::kNobodyWaits:
+        return true;
       case Reception::Result::kClosed:
+        listener.Ignore(*this);
         return true;
       case Reception::Result::kNoDescriptors:
         Shed(listener, fd);
@@ -240,6 +242,10 @@ void Acceptor::OnTimer(Timer& timer, std::uint64_t now_ms) {
     watched = false;
   }
   if (!watched) Rest();  // The kernel is short of memory: later.
+}
+
+void Acceptor::CloseListeners() {
+  PostCall([this] { OnStop(); });
 }
 
 void Acceptor::OnStop() {

@@ -57,6 +57,9 @@ class Acceptor final : public Loop, private Porter, private TimerOwner {
   // std::system_error or std::invalid_argument whose text names the bind string.
   std::uint16_t Listen(const ListenerOptions& options);
 
+  // Any thread, after Start(). Refuses new connections for good, while the loop keeps running.
+  void CloseListeners();
+
   // Any thread, after the last Listen(); in the order of Listen().
   [[nodiscard]] std::size_t listeners() const noexcept { return listeners_.size(); }
   [[nodiscard]] const std::string& bind(std::size_t listener) const {

@@ -165,6 +165,7 @@ void Listener::RecordNoDescriptor(std::uint64_t now_ms) {
 }
 
 void Listener::Close() noexcept {
+  is_closed_ = true;
   // Not closed: the number could be another socket's while some loop still accepts.
   for (const int fd : sockets_) ::shutdown(fd, SHUT_RDWR);
   file_.reset();

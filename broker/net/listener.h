@@ -77,6 +77,7 @@ class Listener {
   // Nobody can connect any more, and whoever accepts is told; what waits in the backlog is reset by
   // the kernel. The file of a Unix domain socket goes.
   void Close() noexcept;
+  [[nodiscard]] bool is_closed() const noexcept { return is_closed_; }
 
  private:
   void BindInternet(const BindAddress& bind);
@@ -85,6 +86,7 @@ class Listener {
 
   const std::uint32_t number_;
   const ListenerTicket state_;
+  std::atomic<bool> is_closed_{false};
   std::atomic<Loop*> home_{nullptr};
   std::uint64_t last_turn_ = 0;
   std::uint32_t busy_turns_ = 0;

@@ -22,7 +22,8 @@ Reception::Result Reception::Accept(Listener& listener, int fd, std::uint64_t no
   }
   switch (errno) {
     case EAGAIN:
-      return Result::kNobodyWaits;
+      // A Unix socket that is shut down stays readable, and gives no EINVAL.
+      return listener.is_closed() ? Result::kClosed : Result::kNobodyWaits;
     case EMFILE:
     case ENFILE:
     case ENOBUFS:

@@ -21,8 +21,17 @@ void ClientDrain::Begin() {
   });
 }
 
+void ClientDrain::BeginShutdown(std::uint64_t time_ms) {
+  left_.Set(1);
+  sessions_.reactor().PostCall([this, time_ms] {
+    end_ms_ = std::min(on_ ? end_ms_ : UINT64_MAX, sessions_.now_ms() + time_ms);
+    on_ = is_shutdown_ = true;
+    OnTimer(timer_, sessions_.now_ms());
+  });
+}
+
 void ClientDrain::End() {
-  sessions_.reactor().PostCall([this] { on_ = false; });
+  sessions_.reactor().PostCall([this] { on_ = is_shutdown_; });
 }
 
 // So many that the rest goes equally in the steps that are left. Who comes after the end is sent
@@ -40,8 +49,12 @@ void ClientDrain::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
     session::Client* const client = sessions_.clients()[slot].get();
     if (client == nullptr || client->ending()) continue;
     --go;
-    client->SendAway(mqtt::Reason::kUseAnotherServer,
-                     "this node is draining; connect to another node");
+    if (is_shutdown_) {
+      client->SendAway(mqtt::Reason::kServerShuttingDown, "the broker is shutting down");
+    } else {
+      client->SendAway(mqtt::Reason::kUseAnotherServer,
+                       "this node is draining; connect to another node");
+    }
   }
   sessions_.Arm(timer, now_ms + kStepMs);
 }

@@ -21,6 +21,8 @@ class ClientDrain final : private net::TimerOwner {
   explicit ClientDrain(session::Sessions& sessions) : sessions_(sessions), timer_(*this) {}
 
   void Begin();
+  // Like Begin(), but within `time_ms`, and End() no longer has an effect.
+  void BeginShutdown(std::uint64_t time_ms);
   // Whoever is connected stays.
   void End();
   // Any thread: clients that were there after the last step.
@@ -32,6 +34,7 @@ class ClientDrain final : private net::TimerOwner {
   session::Sessions& sessions_;
   net::Timer timer_;
   bool on_ = false;
+  bool is_shutdown_ = false;
   std::uint64_t end_ms_ = 0;
   Gauge left_;
 };

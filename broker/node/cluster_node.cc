@@ -85,6 +85,15 @@ void ClusterNode::Start() {
   channel_->Start();
 }
 
+void ClusterNode::BeginShutdownDrain(std::uint64_t time_ms) {
+  for (const Home& home : reactors_) home.drain->BeginShutdown(time_ms);
+}
+
+bool ClusterNode::IsDrainComplete() const {
+  return std::ranges::all_of(reactors_,
+                             [](const Home& home) { return home.drain->left().Value() == 0; });
+}
+
 void ClusterNode::Stop() {
   channel_->Stop();
   {
@@ -152,9 +161,7 @@ bool ClusterNode::TellDisk() {
 void ClusterNode::OnLeft() {
   if (!told_disk_) told_disk_ = TellDisk();
   if (disk_knows_.Value() == 0) return;
-  const bool empty = std::ranges::all_of(
-      reactors_, [](const Home& home) { return home.drain->left().Value() == 0; });
-  if (left_ || (!empty && licence_.NowMs() < drained_ms_)) return;
+  if (left_ || (!IsDrainComplete() && licence_.NowMs() < drained_ms_)) return;
   left_ = true;
   log::Info("this node has left the cluster permanently");
   kill(getpid(), SIGTERM);

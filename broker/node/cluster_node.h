@@ -61,6 +61,10 @@ class ClusterNode {
   // In the order of their numbers, before Start().
   void AddReactor(net::Reactor& reactor, session::Sessions& sessions);
   void Start();
+  // Disconnects the clients over `time_ms`, before Stop(). The cluster is not told.
+  void BeginShutdownDrain(std::uint64_t time_ms);
+  // Any thread, during a drain.
+  [[nodiscard]] bool IsDrainComplete() const;
   void Stop();
 
  private:

@@ -477,8 +477,8 @@ admin::CallTable Node::MakeCalls() {
   admin::AddStreamCalls(*calls_, calls);
   admin::AddStreamBackupCalls(*calls_, calls);
   admin::AddDefinitionCalls(*definitions_, calls);
-  nodes_ = peers_->AddUserCalls({*calls_, accounts_, *overview_, *definitions_, *tenants_, sinks_},
-                                calls);
+  nodes_ = peers_->AddUserCalls(
+      {*calls_, accounts_, *overview_, *definitions_, *tenants_, sinks_, sources}, calls);
   definitions_->Attach(nodes_.get(), calls);
   tenants_->Attach(nodes_.get(), calls);
   admin::AddTenantCalls(*tenants_, calls);
@@ -519,6 +519,21 @@ std::vector<net::Handshaker*> Node::MakeHandshakers(const std::vector<net::React
     all.push_back(handshakers_.back().get());
   }
   return all;
+}
+
+void Node::MaybeBeginShutdownDrain() {
+  constexpr auto kTimePerClientMax = std::chrono::milliseconds(20);
+  std::int64_t clients = 0;
+  for (const auto& sessions : sessions_) clients += sessions->counters().connected.Value();
+  const auto duration = std::min<std::chrono::milliseconds>(settings_.node.shutdown_drain,
+                                                            clients * kTimePerClientMax);
+  if (duration < std::chrono::seconds(1) || !peers_->CanHandOverClients()) return;
+  log::Info("disconnecting clients gradually; a second signal stops the node at once",
+            {{"clients", clients}, {"duration_ms", duration.count()}});
+  // Load balancers retry a refused connection elsewhere, while some clients give up for good after
+  // a refusal in the CONNACK.
+  acceptor_->CloseListeners();
+  peers_->BeginShutdownDrain(duration);
 }
 
 void Node::Stop() {

@@ -120,6 +120,10 @@ class Node {
     file_definitions_->Poll();
     tenant_deleter_->Poll();
   }
+  void PollRebalance() { peers_->PollRebalance(); }
+  // Before Stop(): if other nodes can take them, starts to disconnect many clients gradually.
+  void MaybeBeginShutdownDrain();
+  [[nodiscard]] bool ShouldAwaitShutdownDrain() { return peers_->ShouldAwaitShutdownDrain(); }
   // Stops accepting, tells the clients, waits for what they are still sent, ends all threads.
   void Stop();
   // The thread of main, between the two: takes over limits and the memory budget from `now`, and

@@ -9,7 +9,9 @@
 #include "broker/admin/accounts/account_calls.h"
 #include "broker/admin/accounts/file_calls.h"
 #include "broker/admin/explain/explain_calls.h"
+#include "broker/admin/handlers/client_shedding.h"
 #include "broker/admin/handlers/quorum_calls.h"
+#include "broker/admin/handlers/rebalance_service.h"
 #include "broker/admin/nodes/cluster_calls.h"
 #include "broker/admin/nodes/cluster_drain.h"
 #include "broker/admin/search/search_calls.h"
@@ -58,12 +60,13 @@ class ClusterPeers final : public Peers {
   [[nodiscard]] const net::Licence* lease() const override { return &cluster_.licence(); }
   [[nodiscard]] const admin::QuorumWatch* quorum() const override { return quorum_.get(); }
   [[nodiscard]] bool is_arbiter() const override { return cluster_.is_arbiter(); }
-  [[nodiscard]] bool is_drained() const override { return cluster_.draining(); }
+  [[nodiscard]] bool is_drained() const override { return is_stopping_ || cluster_.draining(); }
 
   [[nodiscard]] std::string ExplainNotServing() const override {
     if (!cluster_.licence().Good())
       return "this node has no serving lease: " + quorum_->ExplainMissingLease();
     // Balancers look for the word "drained": deploy/proxy/haproxy.cfg.
+    if (is_stopping_) return "this node is stopping: its clients are being drained";
     return is_drained() ? "this node is drained: clients must use other nodes" : "";
   }
 
@@ -117,11 +120,14 @@ class ClusterPeers final : public Peers {
     own = admin::WithNodeSinkCalls(sources.node, sources.sinks, std::move(own));
     own = sources.definitions.WithNodeCalls(std::move(own));
     own = sources.tenants.WithNodeCalls(std::move(own));
+    rebalance_.AddNodeCalls(own);
+    admin::AddClientShedding(sources.status, is_arbiter(), own);
     auto nodes = std::make_unique<admin::Nodes>(sources.node, std::move(own), cluster_.questions());
     nodes_ = nodes.get();
     sources.overview.AddPublicCalls(nodes_, calls);
     admin::AddClusterWideCalls(*nodes_, calls);
     admin::AddClusterWideDrain(*nodes_, calls);
+    admin::AddRebalanceCalls(nodes_, calls);
     admin::AddClusterWideAccountCalls(sources.accounts, *nodes_, calls);
     admin::AddClusterWideFileCalls(*nodes_, calls);
     admin::AddSearchCalls(sources.node, nodes_, calls);
@@ -148,6 +154,24 @@ class ClusterPeers final : public Peers {
     }
   }
 
+  void PollRebalance() override { rebalance_.Poll(*nodes_); }
+
+  [[nodiscard]] bool CanHandOverClients() override {
+    return cluster_.licence().Good() &&
+           admin::IsAnotherNodeReady(*nodes_, cluster_.environment().name);
+  }
+
+  void BeginShutdownDrain(std::chrono::milliseconds duration) override {
+    is_stopping_ = true;
+    drain_deadline_ = std::chrono::steady_clock::now() + duration;
+    cluster_.BeginShutdownDrain(static_cast<std::uint64_t>(duration.count()));
+  }
+
+  [[nodiscard]] bool ShouldAwaitShutdownDrain() override {
+    return is_stopping_ && std::chrono::steady_clock::now() < drain_deadline_ &&
+           !cluster_.IsDrainComplete() && CanHandOverClients();
+  }
+
   void Leave() override {
     // Shared, because the last question may be answered after this has returned.
     const auto gone = std::make_shared<std::atomic<std::uint64_t>>(0);  // one bit per loop
@@ -170,6 +194,9 @@ class ClusterPeers final : public Peers {
   replica::ShardLoops* store_ = nullptr;
   std::unique_ptr<admin::QuorumWatch> quorum_;
   admin::Nodes* nodes_ = nullptr;
+  admin::RebalanceService rebalance_;
+  std::atomic<bool> is_stopping_{false};
+  std::chrono::steady_clock::time_point drain_deadline_;
 };
 
 }  // namespace
@@ -177,6 +204,7 @@ class ClusterPeers final : public Peers {
 std::unique_ptr<admin::Nodes> Peers::AddUserCalls(const CallSources& sources,
                                                   admin::CallTable& calls) {
   sources.overview.AddPublicCalls(nullptr, calls);
+  admin::AddRebalanceCalls(nullptr, calls);
   admin::AddSearchCalls(sources.node, nullptr, calls);
   admin::AddUserDeletion(sources.accounts, calls);
   return nullptr;

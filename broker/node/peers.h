@@ -4,6 +4,7 @@
 // Used on the main thread, unless a function says otherwise.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -15,6 +16,7 @@
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/handlers/overview_service.h"
 #include "broker/admin/handlers/quorum_watch.h"
+#include "broker/admin/handlers/status_calls.h"
 #include "broker/admin/nodes/nodes.h"
 #include "broker/admin/streams/definition_service.h"
 #include "broker/admin/tenants/tenant_service.h"
@@ -44,6 +46,7 @@ class Peers {
     admin::DefinitionService& definitions;
     admin::TenantService& tenants;
     const sink::Sinks& sinks;
+    const admin::StatusSources& status;
   };
 
   virtual ~Peers() = default;
@@ -84,6 +87,13 @@ class Peers {
 
   // Call at least once a second. Throws disk::DataDirError if this node is no longer a member.
   virtual void Poll() {}
+  // Call at most once a second, while the node serves.
+  virtual void PollRebalance() {}
+  // Whether this node has a lease, and another one is ready for its clients.
+  [[nodiscard]] virtual bool CanHandOverClients() { return false; }
+  virtual void BeginShutdownDrain(std::chrono::milliseconds /*duration*/) {}
+  // False once the drain is complete, out of time or of no use.
+  [[nodiscard]] virtual bool ShouldAwaitShutdownDrain() { return false; }
   // Transfers this node's leaderships and deregisters it, while the store runs.
   virtual void Leave() {}
   // After the store has stopped.

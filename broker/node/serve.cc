@@ -63,24 +63,29 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
         {{"node", storage.node_name()}, {"version", config::VersionText()}, {"commit", commit}});
     admission::CodePageWatch code_pages;
     try {
-      for (;;) {
-        notifier.ReportRunning(node.Ready().reason, node.is_arbiter());
+      for (bool is_stopping = false; !is_stopping || node.ShouldAwaitShutdownDrain();) {
+        if (!is_stopping) notifier.ReportRunning(node.Ready().reason, node.is_arbiter());
         const timespec second{1, 0};
         const int received = sigtimedwait(&signals, nullptr, &second);
         if (received == SIGHUP) {
-          notifier.ReportReloading();
+          if (!is_stopping) notifier.ReportReloading();
           configuration.Reload(node);
         } else if (received == SIGUSR1) {
           log::Warn(
               "ignoring SIGUSR1: TernMQ stores changes continuously and writes no mosquitto.db; "
               "use ternctl backup");
         } else if (received > 0) {
-          break;
+          if (std::exchange(is_stopping, true)) break;
+          HandleDamage(settings, nullptr);
+          log::Info("stopping");
+          notifier.ReportStopping();
+          node.MaybeBeginShutdownDrain();
         } else {
           node.UpdateScheduling();
           node.LookForPlace();
           node.PollDefinitions();
           node.SampleOverview();
+          node.PollRebalance();
           code_pages.Poll();
         }
       }
@@ -92,9 +97,6 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
     } catch (const std::exception& error) {
       log::Fatal(ExitCode::kFailure, error.what());
     }
-    HandleDamage(settings, nullptr);
-    log::Info("stopping");
-    notifier.ReportStopping();
     node.Stop();
     storage.Close();
     log::Info("stopped");

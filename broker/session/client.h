@@ -84,6 +84,10 @@ class Client final : public net::Handler, private net::TimerOwner {
     return state_ == State::kEnding || connection_.output_ended();
   }
 
+  [[nodiscard]] bool has_will() const noexcept { return has_will_; }
+  // In the loop's time, rounded down to a second.
+  [[nodiscard]] std::uint64_t opened_ms() const noexcept { return std::uint64_t{made_s_} * 1000; }
+
   // Connected, and no delivery is in flight.
   [[nodiscard]] bool IsDrained() const noexcept {
     return state_ == State::kConnected && outbound_.outstanding() == 0;

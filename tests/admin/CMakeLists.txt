@@ -16,6 +16,7 @@ tern_test(admin
     openapi_test.cc
     overview_test.cc
     problems_test.cc
+    rebalance_planner_test.cc
     request_parser_test.cc
     search_test.cc
     server_test.cc

@@ -159,7 +159,19 @@ class Console(unittest.TestCase):
                 actions.update(self.browser.texts("[data-action]:disabled"))
         self.assertLessEqual({"Drain", "Disconnect", "Ban", "Delete session", "Delete retained", "Publish", "Start trace",
                               "Add user", "Edit", "Delete", "Lift", "Add role", "Add ban", "Discard first message",
-                              "Show payloads"}, actions)
+                              "Show payloads", "Rebalance"}, actions)
+
+    def test_a_rebalance_is_started_and_stopped(self):
+        # Durable clients are moved first, so those of the other tests stay.
+        for number in range(30):
+            self.addCleanup(self.connect(0, f"surplus-{number}", props={"session_expiry_interval": 1}).close)
+        self.go("nodes")
+        self.browser.click("main button", "Rebalance")
+        self.confirm("Rebalance")
+        self.browser.wait_for_text("main", "waiting for 10 of the last 10 clients")
+        self.browser.click("main button", "Stop")
+        self.confirm("Stop")
+        self.browser.wait_for_text("main", "an operator stopped the rebalance")
 
     def test_clients_are_searched_and_sorted(self):
         self.go("clients")

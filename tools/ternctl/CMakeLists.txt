@@ -23,7 +23,7 @@ target_sources(ternctl PRIVATE scram_entry.cc)
 target_link_libraries(ternctl PRIVATE ${UNISTRING_LIBRARY})
 
 target_sources(ternctl PRIVATE connection_ends.cc fault_tolerance.cc help.cc http_client.cc member_commands.cc problems.cc progress.cc)
-target_sources(ternctl PRIVATE stream_export.cc stream_import.cc tenant_commands.cc)
+target_sources(ternctl PRIVATE rebalance.cc stream_export.cc stream_import.cc tenant_commands.cc)
 
 # Without I/O and JSON, for the unit tests and the fuzzer.
 add_library(ternctl_mosquitto STATIC

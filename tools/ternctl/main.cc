@@ -31,6 +31,7 @@
 #include "tools/ternctl/messages.h"
 #include "tools/ternctl/mosquitto/import.h"
 #include "tools/ternctl/passwords.h"
+#include "tools/ternctl/rebalance.h"
 #include "tools/ternctl/reload.h"
 #include "tools/ternctl/stream_commands.h"
 #include "tools/ternctl/tenant_commands.h"
@@ -61,6 +62,7 @@ struct Arguments {
   ctl::TraceArguments trace;
   ctl::BackupArguments backup;
   ctl::MemberArguments member;
+  ctl::RebalanceArguments rebalance;
   std::vector<std::string> help_words;
   ctl::mosquitto::ImportArguments mosquitto;
   std::deque<ctl::AdminPort::Fields> fields;  // of the commands of the table, in its order
@@ -120,7 +122,8 @@ void AddPasswd(CLI::App& app, Arguments& arguments) {
 const char* DescribeGroup(std::string_view name) {
   if (name == "clients") return "List, search, inspect and disconnect clients";
   if (name == "files") return "List the users, rules and bans that a node has loaded from files";
-  if (name == "cluster") return "Inspect the cluster; drain, resume and remove nodes";
+  if (name == "cluster")
+    return "Inspect the cluster; drain, resume and remove nodes; rebalance clients";
   if (name == "sessions") return "List, inspect and delete durable sessions";
   if (name == "subscriptions") return "List subscriptions";
   if (name == "topics") return "Show the message rates of declared topic filters";
@@ -217,6 +220,44 @@ void AddMemberCommands(CLI::App& app, Arguments& arguments) {
   add("leave", "Remove a node permanently, after moving its replicas to other nodes",
       &ctl::RemoveMember)
       ->add_flag("--force", member.force, "Remove the node even if that reduces fault tolerance");
+}
+
+void AddRebalance(CLI::App& app, Arguments& arguments) {
+  ctl::RebalanceArguments& rebalance = arguments.rebalance;
+  CLI::App* command =
+      Group(app, "cluster")
+          .add_subcommand("rebalance",
+                          "Spread clients evenly, by disconnecting each node's surplus");
+  CLI::Option* rate =
+      command->add_option("--rate", rebalance.rate, "Disconnects per second, 1 to 10000")
+          ->type_name("N")
+          ->check(CLI::Range(1U, 10'000U).description(""))
+          ->capture_default_str();
+  CLI::Option* timeout = command
+                             ->add_option("--reconnect-timeout", rebalance.reconnect_timeout_s,
+                                          "Stop if clients stay away this long, 1s to 1h")
+                             ->type_name("DURATION")
+                             ->transform(CLI::Validator(ConvertToSeconds, ""))
+                             ->check(CLI::Range(1U, 3600U).description(""))
+                             ->capture_default_str();
+  CLI::Option* wait = command->add_flag_callback(
+      "--wait", [&rebalance] { rebalance.wait = true; },
+      "Show progress until the end; the default on a terminal");
+  command
+      ->add_flag_callback(
+          "--no-wait", [&rebalance] { rebalance.wait = false; },
+          "Return once it has started; the default in scripts")
+      ->excludes(wait);
+  CLI::Option* status =
+      command->add_flag("--status", rebalance.status, "Only show the running or last rebalance")
+          ->excludes(rate, timeout, wait);
+  command->add_flag("--stop", rebalance.stop, "Stop the running rebalance")
+      ->excludes(rate, timeout, wait, status);
+  command->callback([&] {
+    arguments.command = [&] {
+      return ctl::Rebalance(arguments.port(), arguments.rebalance, arguments.output);
+    };
+  });
 }
 
 void AddMessages(CLI::App& app, Arguments& arguments) {
@@ -473,6 +514,7 @@ void AddCommands(CLI::App& app, Arguments& arguments) {
   });
   AddAdminCommands(app, arguments);
   AddMemberCommands(app, arguments);
+  AddRebalance(app, arguments);
   const auto select = [&arguments](const ctl::PortCommand& run) {
     arguments.command = [&arguments, run] { return run(arguments.port(), arguments.output); };
   };

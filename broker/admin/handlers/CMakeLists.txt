@@ -1,6 +1,7 @@
 tern_library(tern_admin_handlers
   SOURCES
     bridge_calls.cc
+    client_shedding.cc
     config_calls.cc
     dynamic_security.cc
     hook_calls.cc
@@ -10,6 +11,8 @@ tern_library(tern_admin_handlers
     problem_service.cc
     quorum_calls.cc
     quorum_watch.cc
+    rebalance_planner.cc
+    rebalance_service.cc
     shard_calls.cc
     status_calls.cc
     store_watch.cc

@@ -28,4 +28,21 @@ void AddClusterWideDrain(Nodes& nodes, CallTable& table) {
       });
 }
 
+bool IsAnotherNodeReady(Nodes& nodes, const std::string& self) {
+  namespace v1 = ternmq::admin::v1;
+  v1::ListMembersResponse list;
+  if (!nodes.RunOn(self, "ListMembers", v1::ListMembersRequest(), list).done()) return false;
+  std::vector<Nodes::Errand<v1::GetClusterStatusRequest, v1::GetClusterStatusResponse>> calls;
+  for (const v1::Member& member : list.members()) {
+    if (member.name() == self || member.state() != "up" || member.role() == "arbiter") continue;
+    calls.push_back({member.name(), {}});
+  }
+  nodes.Run("GetClusterStatus", calls, std::chrono::seconds(1));
+  return std::ranges::any_of(calls, [](const auto& call) {
+    // A slow node is the last one that should get all clients at once.
+    return call.outcome.kind() == Outcome::Kind::kTimeout ||
+           (!call.answer.nodes().empty() && call.answer.nodes(0).not_ready().empty());
+  });
+}
+
 }  // namespace tern::admin

@@ -1,14 +1,14 @@
 // The nodes with their resources, and the placement of the shards on them.
-import { get, path, post } from '../lib/api.js'
+import { get, path, post, remove } from '../lib/api.js'
 import { describeNodeState } from '../lib/cluster.js'
 import { confirmAction, openDialog } from '../lib/dialog.js'
 import { h } from '../lib/dom.js'
-import { checkbox } from '../lib/form.js'
+import { checkbox, textField } from '../lib/form.js'
 import { UNKNOWN, formatBytes, formatCount, formatDuration } from '../lib/format.js'
 import { clusterPanel, livePanel } from '../lib/panel.js'
 import { linkTo } from '../lib/route.js'
 import { table } from '../lib/table.js'
-import { actionButton, badge, card, meter, muted, notice, pageHeader } from '../lib/widgets.js'
+import { actionButton, badge, card, facts, meter, missingNotice, muted, notice, pageHeader } from '../lib/widgets.js'
 
 function renderState (node, overview, stale) {
   const { label, tone, reason } = describeNodeState(node, overview)
@@ -108,6 +108,39 @@ function renderShards (shards, overview) {
   ], shards, { empty: 'No shards.' }))
 }
 
+function confirmRebalance () {
+  return openDialog({
+    title: 'Rebalance the clients?',
+    content: [
+      h('p', {}, 'The fullest nodes disconnect their surplus clients, so that these reconnect to other nodes. Their wills are published.'),
+      textField('Disconnects per second', 'rate', { type: 'number', min: 1, max: 10000, value: 100, required: true })
+    ],
+    action: 'Rebalance',
+    danger: true,
+    submit: ({ rate }) => post('/cluster/rebalance', { rate: Number(rate) })
+  })
+}
+
+function confirmRebalanceStop () {
+  const run = () => remove('/cluster/rebalance')
+  return confirmAction({ title: 'Stop the rebalance?', text: 'No more clients are disconnected.', action: 'Stop', run })
+}
+
+function renderRebalance ({ id, state, message, disconnected, surplus, missing }, refresh) {
+  const [label, confirm] = state === 'running' ? ['Stop', confirmRebalanceStop] : ['Rebalance', confirmRebalance]
+  return [
+    missingNotice(missing),
+    id > 0
+      ? facts([
+        ['Last rebalance', [badge(state === 'stopped' ? 'warn' : 'accent', state), ' ', message]],
+        ['Disconnected', formatCount(disconnected)],
+        ['Surplus', formatCount(surplus)]
+      ])
+      : muted('In a cluster, a rebalance gives restarted and added nodes their share of the clients.'),
+    h('div', {}, actionButton(label, async () => { if (await confirm()) refresh() }))
+  ]
+}
+
 export function showNodes (context) {
   const { cluster, signal } = context
   let latest
@@ -121,5 +154,11 @@ export function showNodes (context) {
     load: (attempt) => get('/cluster/shards', {}, attempt),
     render: (page) => renderShards(page.shards, latest)
   })
-  return [pageHeader('Nodes'), card('', nodes), card('Shard placement', shards.element)]
+  const rebalance = livePanel({
+    signal,
+    intervalMs: 2000,
+    load: (attempt) => get('/cluster/rebalance', {}, attempt),
+    render: (run) => renderRebalance(run, () => rebalance.refresh())
+  })
+  return [pageHeader('Nodes'), card('', nodes), card('Client balance', rebalance.element), card('Shard placement', shards.element)]
 }

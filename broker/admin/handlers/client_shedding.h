@@ -1,0 +1,11 @@
+// One node's part in a rebalance: counts its clients, and disconnects some of them.
+#pragma once
+
+#include "broker/admin/handlers/status_calls.h"
+
+namespace tern::admin {
+
+// Adds ShedClients to a table that describes it.
+void AddClientShedding(const StatusSources& sources, bool is_arbiter, CallTable& table);
+
+}  // namespace tern::admin
