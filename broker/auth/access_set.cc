@@ -98,7 +98,7 @@ class Loader {
     if (file.anonymous.empty() && file.users.empty() && file.patterns.empty()) return;
     loaded_.warnings.push_back(path +
                                ": the ACL file is empty, so its previous deny rules stay in force; "
-                               "to remove them, write a comment line into the file and reload");
+                               "to remove them, write a comment line into the file");
   }
 
   // A file that several listeners name is read once.

@@ -36,6 +36,9 @@ CommandLine ParseCommandLine(int argc, const char* const* argv, std::string_view
   CLI::Option* config_option = app.add_option("-c,--config,--config-file", config,
                                               "Configuration file: YAML or mosquitto.conf")
                                    ->type_name("FILE");
+  app.add_flag("--watch-config", result.watch_config,
+               "Reload the configuration file whenever it changes")
+      ->needs(config_option);
   app.add_option("--set", result.sets, "Override one configuration key; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false)

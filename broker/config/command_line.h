@@ -1,7 +1,7 @@
 // The arguments of ternmq.
 //
 //   ternmq [--config FILE] [--set KEY=VALUE]... [--check] [--version] [--help] [--help-config]
-//          [--port PORT]... [--verbose] [--force-new-cluster [--accept-data-loss]]
+//          [--port PORT]... [--verbose] [--watch-config] [--force-new-cluster [--accept-data-loss]]
 #pragma once
 
 #include <cstdint>
@@ -17,6 +17,7 @@ struct CommandLine {
   std::vector<std::string> sets;      // --set, in order, after what --verbose stands for
   std::vector<std::uint16_t> ports;   // --port
   bool check = false;                 // --check: read the configuration, say what is wrong, leave
+  bool watch_config = false;
   bool force_new_cluster = false;
   bool accept_data_loss = false;
 

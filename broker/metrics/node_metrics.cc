@@ -127,11 +127,15 @@ void AddGateCounters(Metrics& metrics, const auth::GateCounters& counters,
       counters.revoked);
 }
 
-void AddAuthority(Metrics& metrics, const auth::Authority& authority) {
+void AddAuthority(Metrics& metrics, const NodeSources& node) {
+  const auth::Authority& authority = node.authority;
   constexpr std::string_view kReloads = "ternmq_auth_reloads_total";
-  constexpr std::string_view kHelp = "Reloads of credential and ACL files, by result.";
+  constexpr std::string_view kHelp =
+      "Reloads of credential and ACL files, by result. Failures include bans and the "
+      "configuration.";
   metrics.AddCounter(kReloads, kHelp, {{"result", "done"}}, authority.counters().reloads);
-  metrics.AddCounter(kReloads, kHelp, {{"result", "failed"}}, authority.counters().failed_reloads);
+  metrics.AddCounter(kReloads, kHelp, {{"result", "failed"}},
+                     [count = node.count_failed_reloads] { return static_cast<double>(count()); });
   metrics.AddGauge("ternmq_auth_queue", "Credential checks waiting for a worker thread.", {},
                    [&authority] { return static_cast<double>(authority.hash_queue()); });
   if (authority.http() == nullptr) return;
@@ -409,7 +413,7 @@ void AddNodeMetrics(Metrics& metrics, const NodeSources& node) {
     AddSessionCounters(metrics, sessions->counters());
     AddGateCounters(metrics, sessions->gate_counters(), node.authority.chain());
   }
-  AddAuthority(metrics, node.authority);
+  AddAuthority(metrics, node);
   AddSessionCounters(metrics, node.calls.client().counters());
   for (const auto& reactor : node.reactors) AddReactorCounters(metrics, *reactor);
   metrics.AddGauge("ternmq_batch_scheduling",

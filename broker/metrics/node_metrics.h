@@ -62,6 +62,7 @@ struct NodeSources {
   const admin::QuorumWatch* quorum;            // likewise
   std::uint64_t reserved_fds;
   const sink::Sinks& sinks;
+  std::function<std::uint64_t()> count_failed_reloads;
 };
 
 void AddNodeMetrics(admin::Metrics& metrics, const NodeSources& node);

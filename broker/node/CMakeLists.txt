@@ -25,6 +25,7 @@ tern_library(tern_node
     start_failure.cc
     storage.cc
     tls_of.cc
+    watched_files.cc
   DEPS tern_base tern_admission tern_disk tern_home tern_group tern_config tern_net tern_tls tern_net_websocket
        tern_routing tern_auth tern_session tern_store_loop tern_peer tern_life tern_bootstrap tern_journal
        tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes tern_question

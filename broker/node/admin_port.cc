@@ -30,11 +30,25 @@ void AddReadyMetric(admin::Metrics& metrics, std::function<double()> read) {
                    std::move(read));
 }
 
+void ReportAdminReload(const std::string& what, const std::vector<std::string>& found,
+                       std::vector<std::string>& problems) {
+  if (found.empty()) log::Info(what + " reloaded");
+  for (const std::string& problem : found) {
+    log::Error("failed to reload " + what + "; keeping the previous ones", {{"problem", problem}});
+    problems.push_back(problem);
+  }
+}
+
 }  // namespace
 
 AdminPort::AdminPort(const config::Settings& settings)
     : settings_(settings.admin),
       proxy_from_(GetAdminProxyNetworks(settings)),
+      token_file_(
+          [this](auto& problems) { ReportAdminReload("admin tokens", LoadTokens(), problems); }),
+      jwt_files_(
+          [this](auto& problems) { ReportAdminReload("admin JWT keys", LoadJwtKeys(), problems); }),
+      jwt_(settings.admin.jwt),
       api_([this] { return "the node is " + DescribeStart(); }) {
   metrics::AddStartupMetrics(metrics_, [this] { return GetQuorum(); });
   AddReadyMetric(metrics_, [] { return 0.0; });
@@ -42,63 +56,75 @@ AdminPort::AdminPort(const config::Settings& settings)
 
 void AdminPort::Open() {
   if (server_ != nullptr || settings_.http.empty()) return;
-  if (!settings_.token_file.empty()) {
-    admission::ParsedAdminTokens parsed = admission::ReadAdminTokens(settings_.token_file);
-    if (!parsed.problems.empty()) {
-      throw admin::StartError("admin.token_file: " + parsed.problems.front());
-    }
-    api_.UseTokens(std::make_shared<const admission::AdminTokens>(std::move(parsed.tokens)));
+  token_file_.Watch(WatchPaths({settings_.token_file}));
+  if (const auto problems = LoadTokens(); !problems.empty()) {
+    throw admin::StartError("admin.token_file: " + problems.front());
   }
-  if (const auto problems = ConfigureJwt(settings_.jwt, api_); !problems.empty()) {
+  jwt_files_.Watch(WatchPaths({jwt_.token.key_file, jwt_.token.jwks_file}));
+  if (const auto problems = LoadJwtKeys(); !problems.empty()) {
     throw admin::StartError(problems.front());
   }
   if (!settings_.tls.cert.empty()) LoadCertificates();
   const auto ready = [this] { return admin::Health{false, DescribeStart()}; };
   server_ = std::make_unique<admin::Server>(
       settings_.http, metrics_, admin::Probes{nullptr, ready}, &api_,
-      admin::PortSecurity{{tls_.get(), proxy_from_}, !settings_.tls.client_ca.empty()});
+      admin::PortSecurity{{tls_ ? tls_->layer() : nullptr, proxy_from_},
+                          !settings_.tls.client_ca.empty()});
   const std::string address = BindText({settings_.http.host, server_->port()});
   if (tls_ == nullptr) {
     log::Info("admin port open", {{"http", address}});
     return;
   }
-  certificate_files_ = std::make_unique<CertificateFiles>();
-  certificate_files_->Add(BindText(settings_.http), *tls_);
-  certificate_files_->Start();
   log::Info("admin port open", {{"http", address}, {"tls", "on"}});
 }
 
-std::vector<std::string> AdminPort::ConfigureJwt(const config::AdminJwt& jwt, admin::Api& api) {
+std::vector<std::string> AdminPort::LoadTokens() {
+  if (settings_.token_file.empty()) return {};
+  admission::ParsedAdminTokens parsed = admission::ReadAdminTokens(settings_.token_file);
+  if (!parsed.problems.empty()) return std::move(parsed.problems);
+  tokens_ = std::make_shared<const admission::AdminTokens>(std::move(parsed.tokens));
+  ApplyCredentials();
+  return {};
+}
+
+std::vector<std::string> AdminPort::LoadJwtKeys() {
   std::vector<std::string> problems;
-  if (!jwt.token.enabled()) return problems;
+  if (!jwt_.token.enabled()) return problems;
   std::vector<std::string> warnings;
-  auth::JwtKeys keys = auth::LoadJwtKeys("admin.jwt", jwt.token, problems, warnings);
+  auth::JwtKeys keys = auth::LoadJwtKeys("admin.jwt", jwt_.token, problems, warnings);
   if (problems.empty()) jwt_keys_ = std::move(keys);
-  api.UseJwt(std::make_shared<const admin::JwtAuthenticator>(jwt, jwt_keys_));
+  ApplyCredentials();
   return problems;
+}
+
+void AdminPort::ApplyCredentials() {
+  if (tokens_ != nullptr) current_api_->UseTokens(tokens_);
+  if (jwt_.token.enabled()) {
+    current_api_->UseJwt(std::make_shared<const admin::JwtAuthenticator>(jwt_, jwt_keys_));
+  }
 }
 
 void AdminPort::LoadCertificates() {
   tls::Complaints complaints;
-  tls_ = std::make_unique<tls::TlsLayer>(TlsOptionsOf(settings_.tls), complaints);
+  tls_ = std::make_unique<CertificateFiles>(BindText(settings_.http), TlsOptionsOf(settings_.tls),
+                                            complaints);
   if (complaints.problems.empty()) return;
   const tls::Complaint& problem = complaints.problems.front();
   throw admin::StartError("admin.tls." + problem.key + ": " + problem.sentence);
 }
 
-void AdminPort::Close() {
-  server_.reset();
-  if (certificate_files_ != nullptr) certificate_files_->Stop();
-  certificate_files_.reset();
-}
-
-void AdminPort::ReloadCertificates(std::vector<std::string>& problems) {
-  if (certificate_files_ != nullptr) certificate_files_->ReloadAll(problems);
+std::vector<WatchedFiles*> AdminPort::ListWatchedFiles() {
+  std::vector<WatchedFiles*> all;
+  if (server_ == nullptr) return all;
+  if (tls_ != nullptr) all.push_back(&tls_->files());
+  if (tokens_ != nullptr) all.push_back(&token_file_);
+  if (jwt_.token.enabled()) all.push_back(&jwt_files_);
+  return all;
 }
 
 void AdminPort::RegisterMetrics(admin::Metrics& metrics) const {
   server_->RegisterMetrics(metrics);
-  if (tls_ != nullptr) metrics::AddTlsMetrics(metrics, BindText(settings_.http), tls_.get());
+  if (tls_ != nullptr) metrics::AddTlsMetrics(metrics, BindText(settings_.http), tls_layer());
 }
 
 void AdminPort::TryOpen() {
@@ -123,6 +149,8 @@ void AdminPort::WaitForQuorum(const admin::QuorumWatch& quorum) {
 
 void AdminPort::Serve(admin::Metrics& metrics, admin::Probes probes, admin::Api* api) {
   AddReadyMetric(metrics, [ready = probes.ready] { return ready().ok ? 1.0 : 0.0; });
+  current_api_ = api;
+  ApplyCredentials();
   if (server_ != nullptr) server_->Switch(metrics, std::move(probes), api);
 }
 

@@ -33,11 +33,14 @@ class AdminPort {
   void TryOpen();
   // Waits for the requests in progress.
   void Close();
-  // Reloads the TLS files. They are also reloaded when they change.
-  void ReloadCertificates(std::vector<std::string>& problems);
-  // Makes `api` accept JWTs, if `jwt` has keys. Returns the problems of the key files, in which
-  // case the previous keys stay in force.
-  [[nodiscard]] std::vector<std::string> ConfigureJwt(const config::AdminJwt& jwt, admin::Api& api);
+  // The tokens, JWT keys and certificates. Empty while the port is closed.
+  [[nodiscard]] std::vector<WatchedFiles*> ListWatchedFiles();
+  // Takes effect at the next reload of those files.
+  void SetJwt(const config::AdminJwt& jwt) { jwt_ = jwt; }
+  // Of tokens and JWT keys. Any thread.
+  [[nodiscard]] std::uint64_t CountFailedReloads() const {
+    return token_file_.failures() + jwt_files_.failures();
+  }
   // Requires Open(). This object must outlive the readers of `metrics`.
   void RegisterMetrics(admin::Metrics& metrics) const;
 
@@ -50,24 +53,32 @@ class AdminPort {
   // 0 while closed.
   [[nodiscard]] std::uint16_t port() const { return server_ ? server_->port() : 0; }
   // Null without TLS. After Open(), any thread.
-  [[nodiscard]] const tls::TlsLayer* tls_layer() const { return tls_.get(); }
+  [[nodiscard]] const tls::TlsLayer* tls_layer() const { return tls_ ? tls_->layer() : nullptr; }
 
  private:
   void LoadCertificates();
+  // These two return the problems, in which case the previous credentials stay in force.
+  [[nodiscard]] std::vector<std::string> LoadTokens();
+  [[nodiscard]] std::vector<std::string> LoadJwtKeys();
+  void ApplyCredentials();
   // Any thread.
   [[nodiscard]] std::string DescribeStart() const;
   [[nodiscard]] const admin::QuorumWatch* GetQuorum() const;
 
   const config::Admin& settings_;
   const std::vector<net::Network> proxy_from_;
-  std::unique_ptr<tls::TlsLayer> tls_;  // null without TLS
-  std::unique_ptr<CertificateFiles> certificate_files_;
+  std::unique_ptr<CertificateFiles> tls_;  // null without TLS
+  WatchedFiles token_file_;
+  WatchedFiles jwt_files_;
+  std::shared_ptr<const admission::AdminTokens> tokens_;  // null without a file
+  config::AdminJwt jwt_;
   auth::JwtKeys jwt_keys_;
   mutable std::mutex mutex_;  // of the next two
   std::string phase_ = "opening storage";
   const admin::QuorumWatch* quorum_ = nullptr;
   admin::Metrics metrics_;
   admin::Api api_;
+  admin::Api* current_api_ = &api_;  // the node's after Serve()
   std::unique_ptr<admin::Server> server_;
 };
 

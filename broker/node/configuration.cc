@@ -37,16 +37,30 @@ void LogReloadResult(const admin::ConfigSource::Reloaded& reloaded) {
 
 }  // namespace
 
-Configuration::Configuration(config::Sources sources, config::Loaded loaded)
-    : sources_(std::move(sources)), in_force_(std::move(loaded)) {}
+Configuration::Configuration(config::Sources sources, config::Loaded loaded, tls::FileWatch watch)
+    : sources_(std::move(sources)),
+      file_([this](auto& problems) { ReadAgain(problems); }),
+      in_force_(std::move(loaded)) {
+  file_.Watch(std::move(watch));
+}
 
 void Configuration::Reload(Node& node) {
-  config::Loaded running;
   {
     const std::lock_guard lock(mutex_);
     ++begun_;
   }
-  Reloaded reloaded = ReadAgain();
+  std::vector<std::string> problems;
+  file_.Reload(problems);
+  Apply(node, std::move(problems));
+}
+
+void Configuration::Poll(Node& node) {
+  if (file_.Poll()) Apply(node, {});
+}
+
+void Configuration::Apply(Node& node, std::vector<std::string> problems) {
+  Reloaded reloaded{std::exchange(changes_, {}), std::move(problems)};
+  config::Loaded running;
   {
     const std::lock_guard lock(mutex_);
     running = in_force_;
@@ -67,24 +81,21 @@ void Configuration::Reload(Node& node) {
   reloaded_.notify_all();
 }
 
-Configuration::Reloaded Configuration::ReadAgain() {
+void Configuration::ReadAgain(std::vector<std::string>& problems) {
   config::Loaded loaded = config::Load(sources_);
   if (loaded.ok()) CheckBridgeFiles(loaded);
   if (loaded.ok()) CheckSinkTargets(loaded);
   if (!loaded.ok()) {
     for (const std::string& problem : loaded.problems) log::Error(problem);
     log::Error("failed to reload the configuration; keeping the previous one");
-    return {{}, loaded.problems};
+    problems.insert(problems.end(), loaded.problems.begin(), loaded.problems.end());
+    return;
   }
-  std::vector<config::Change> changes;
-  {
-    const std::lock_guard lock(mutex_);
-    changes = config::Changes(in_force_.settings, loaded.settings);
-    config::TakeOver(loaded.settings, in_force_.settings);
-    KeepOrigins(loaded, changes);
-    log::SetLevel(in_force_.settings.log.level);
-  }
-  return {std::move(changes), {}};
+  const std::lock_guard lock(mutex_);
+  changes_ = config::Changes(in_force_.settings, loaded.settings);
+  config::TakeOver(loaded.settings, in_force_.settings);
+  KeepOrigins(loaded, changes_);
+  log::SetLevel(in_force_.settings.log.level);
 }
 
 // A value that waits for a restart is not in force, and neither is its origin.

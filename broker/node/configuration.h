@@ -1,9 +1,9 @@
 // The configuration in force, and the one way to reload it: on the thread of main, when SIGHUP
-// comes, whoever sends it.
+// comes, whoever sends it, or when a watched file has changed.
 //
 // The admin API asks for a reload by sending that signal to its own process, and is told what came
-// of the next one. Life: made by main before the node. Threads: Reload() is main's, everything else
-// anybody's.
+// of the next one. Life: made by main before the node. Threads: Reload() and Poll() are main's,
+// everything else anybody's.
 #pragma once
 
 #include <chrono>
@@ -16,6 +16,7 @@
 
 #include "broker/admin/handlers/config_calls.h"
 #include "broker/config/load.h"
+#include "broker/node/watched_files.h"
 
 namespace tern::node {
 
@@ -23,14 +24,17 @@ class Node;
 
 class Configuration final : public admin::ConfigSource {
  public:
-  // `loaded` is what the process was started with.
-  Configuration(config::Sources sources, config::Loaded loaded);
+  // `loaded` is what the process was started with. `watch` is empty without --watch-config.
+  Configuration(config::Sources sources, config::Loaded loaded, tls::FileWatch watch);
   Configuration(const Configuration&) = delete;
   Configuration& operator=(const Configuration&) = delete;
 
   // Takes over what can change at run time and has the node do the same; a configuration with
   // problems changes nothing. What needs a restart is named each time, until it is done.
   void Reload(Node& node);
+  // The same, if the watched file has changed.
+  void Poll(Node& node);
+  [[nodiscard]] std::uint64_t failed_reloads() const { return file_.failures(); }
 
   [[nodiscard]] std::optional<Reloaded> AskForReload(std::chrono::milliseconds patience) override;
   [[nodiscard]] std::vector<config::Effective> Effective() const override;
@@ -38,10 +42,13 @@ class Configuration final : public admin::ConfigSource {
   void Stop();
 
  private:
-  [[nodiscard]] Reloaded ReadAgain();
+  void ReadAgain(std::vector<std::string>& problems);
+  void Apply(Node& node, std::vector<std::string> problems);
   void KeepOrigins(const config::Loaded& loaded, const std::vector<config::Change>& changes);
 
   const config::Sources sources_;
+  WatchedFiles file_;
+  std::vector<config::Change> changes_;  // from ReadAgain() to Apply()
   mutable std::mutex mutex_;
   std::condition_variable reloaded_;
   config::Loaded in_force_;

@@ -94,6 +94,17 @@ std::shared_ptr<const auth::AccessSet> LoadConfiguredFiles(config::Loaded& loade
   return nullptr;
 }
 
+std::vector<std::string> ListAccessFiles(const config::Settings& settings) {
+  const config::Auth& auth = settings.auth;
+  std::vector<std::string> paths{auth.password_file,         auth.acl_file,     auth.scram_file,
+                                 auth.dynamic_security_file, auth.jwt.key_file, auth.jwt.jwks_file};
+  for (const config::Listener& listener : settings.listeners) {
+    paths.push_back(listener.password_file);
+    paths.push_back(listener.acl_file);
+  }
+  return paths;
+}
+
 void CheckSinkTargets(config::Loaded& loaded) {
   for (std::size_t i = 0; i < loaded.settings.sinks.size(); ++i) {
     const auto problem = sink::CheckTargetSettings(loaded.settings.sinks[i]);

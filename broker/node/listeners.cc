@@ -63,16 +63,15 @@ std::string BindText(const config::HostPort& bind) {
 Listeners::Listeners(const std::vector<config::Listener>& settings) : settings_(settings) {
   for (const config::Listener& listener : settings) {
     websocket_layers_.push_back(WebSocketOf(listener));
-    std::unique_ptr<tls::TlsLayer>& layer = tls_.emplace_back();
+    std::unique_ptr<CertificateFiles>& files = tls_.emplace_back();
     if (!listener.has_tls()) continue;
     const std::string bind = BindText(listener.bind);
     tls::Complaints complaints;
-    layer = std::make_unique<tls::TlsLayer>(TlsOptionsOf(listener.tls), complaints);
+    files = std::make_unique<CertificateFiles>(bind, TlsOptionsOf(listener.tls), complaints);
     for (const tls::Complaint& problem : complaints.problems) {
       throw std::runtime_error("listener " + bind + ": tls." + problem.key + ": " +
                                problem.sentence);
     }
-    certificate_files_.Add(bind, *layer);
   }
 }
 
@@ -101,7 +100,7 @@ std::vector<net::ListenerOptions> Listeners::Options(
 
 std::vector<net::PipeLayer*> Listeners::LayersOf(std::size_t listener) const {
   std::vector<net::PipeLayer*> layers;
-  if (tls_[listener] != nullptr) layers.push_back(tls_[listener].get());
+  if (tls_[listener] != nullptr) layers.push_back(tls_[listener]->layer());
   if (websocket_layers_[listener] != nullptr) layers.push_back(websocket_layers_[listener].get());
   return layers;
 }
@@ -116,14 +115,22 @@ bool Listeners::RejectsAllCertificates(std::size_t listener) const {
     };
     return !all.empty() && std::ranges::none_of(all, is_valid);
   };
-  tls::ValiditiesBySetting validities = tls_[listener]->validities();
+  tls::ValiditiesBySetting validities = tls_layer(listener)->validities();
   return are_invalid(validities["tls.crl"]) || are_invalid(validities["tls.client_ca"]);
+}
+
+std::vector<WatchedFiles*> Listeners::ListWatchedFiles() {
+  std::vector<WatchedFiles*> all;
+  for (const auto& each : tls_) {
+    if (each != nullptr) all.push_back(&each->files());
+  }
+  return all;
 }
 
 void Listeners::RegisterMetrics(admin::Metrics& metrics) const {
   for (std::size_t i = 0; i < settings_.size(); ++i) {
     if (tls_[i] != nullptr)
-      metrics::AddTlsMetrics(metrics, BindText(settings_[i].bind), tls_[i].get());
+      metrics::AddTlsMetrics(metrics, BindText(settings_[i].bind), tls_layer(i));
   }
 }
 

@@ -36,25 +36,20 @@ class Listeners {
   void RegisterMetrics(admin::Metrics& metrics) const;
   // Null without TLS.
   [[nodiscard]] const tls::TlsLayer* tls_layer(std::size_t listener) const {
-    return tls_[listener].get();
+    return tls_[listener] ? tls_[listener]->layer() : nullptr;
   }
   // Whether it requires a client certificate, and none of its CRLs or none of its CAs is valid.
   [[nodiscard]] bool RejectsAllCertificates(std::size_t listener) const;
 
-  // Around the time in which there are connections: certificates are watched and reloaded.
-  void Start() { certificate_files_.Start(); }
-  void Stop() { certificate_files_.Stop(); }
-  // Any thread between the two: reads all certificates again.
-  void Reload(std::vector<std::string>& problems) { certificate_files_.ReloadAll(problems); }
+  [[nodiscard]] std::vector<WatchedFiles*> ListWatchedFiles();
 
  private:
   [[nodiscard]] std::vector<net::PipeLayer*> LayersOf(std::size_t listener) const;
 
   const std::vector<config::Listener>& settings_;
-  std::vector<std::unique_ptr<tls::TlsLayer>> tls_;  // By listener; null without TLS.
+  std::vector<std::unique_ptr<CertificateFiles>> tls_;  // By listener; null without TLS.
   std::vector<std::unique_ptr<net::websocket::Layer>>
       websocket_layers_;  // By listener; null without.
-  CertificateFiles certificate_files_;
 };
 
 // "mqtts"; "0.0.0.0:8883", "[::1]:8883", "unix:/run/ternmq.sock".

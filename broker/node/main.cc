@@ -17,6 +17,7 @@
 #include "broker/node/host_check.h"
 #include "broker/node/serve.h"
 #include "broker/node/start_failure.h"
+#include "broker/node/watched_files.h"
 #include "storage/base/commit.h"
 #include "storage/base/fatal.h"
 #include "storage/base/log.h"
@@ -75,7 +76,11 @@ int main(int argc, char** argv) {
   sources.sets = command.sets;
   sources.ports = command.ports;
   sources.environment = config::ProcessEnvironment();
+  tern::node::StartupWatches watches;
+  if (command.watch_config)
+    watches.configuration = tern::node::WatchPaths({command.config.value_or("")});
   config::Loaded loaded = config::Load(sources);
+  watches.access = tern::node::WatchPaths(tern::node::ListAccessFiles(loaded.settings));
   std::shared_ptr<const auth::AccessSet> access;
   if (loaded.ok() && !command.force_new_cluster) {
     access = tern::node::LoadConfiguredFiles(loaded);
@@ -95,6 +100,6 @@ int main(int argc, char** argv) {
   log::Configure(loaded.settings.log.level, loaded.settings.log.format);
   for (const std::string& warning : loaded.warnings) log::Warn(warning);
   for (const std::string& note : loaded.notes) log::Info(note);
-  return tern::node::Serve(sources, loaded, access, signals, start_failure, tern::GetCommit(),
-                           argv);
+  return tern::node::Serve(sources, loaded, access, watches, signals, start_failure,
+                           tern::GetCommit(), argv);
 }

@@ -197,7 +197,8 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
                     [this](const auth::User& user) { return MayBecomeGlobal(user); }});
   MakeDefinitionServices();
   std::vector<std::string> problems;  // in the log
-  ReadBans(settings.limits.ban_file, problems);
+  SetBanFile(settings.limits.ban_file);
+  ban_file_.Reload(problems);
 }
 
 // One that could not start has opened its store: it ends as in Stop(), while what it speaks to is
@@ -353,7 +354,7 @@ void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
   }
   facts.is_auth_breaker_open =
       authority_.http() != nullptr && authority_.http()->counters().open.Value() != 0;
-  facts.failed_reloads = authority_.counters().failed_reloads.Value();
+  facts.failed_reloads = CountFailedReloads();
   facts.hooks = admin::DescribeHooks(settings_.hooks, hooks_);
   facts.unapplied_definitions = file_definitions_->ListProblems();
   facts.stream_excess = definitions_->ExplainDiskExcess();
@@ -382,7 +383,8 @@ metrics::NodeSources Node::GetMetricSources() {
           peers_->environment(),
           peers_->quorum(),
           file_budget_.reserve,
-          sinks_};
+          sinks_,
+          [this] { return CountFailedReloads(); }};
 }
 
 std::vector<std::string> Node::BindPorts() {
@@ -440,7 +442,6 @@ void Node::OpenListeners() {
   if (settings_.tenancy.auto_create) tenant_creator_->Start();
   sinks_.Configure(settings_.sinks);
   for (const auto& handshaker : handshakers_) handshaker->Start();
-  listeners_.Start();
   acceptor_->Start();
   if (settings_.mqtt.sys_interval.count() != 0) {
     sys_publisher_ = std::make_unique<metrics::SysPublisher>(
@@ -491,11 +492,6 @@ admin::CallTable Node::MakeCalls() {
 
 void Node::OpenAdminPort(admin::CallTable calls) {
   api_ = std::make_unique<admin::Api>(std::move(calls), nullptr, &accounts_.source());
-  std::vector<std::string> problems;
-  ReadAdminTokens(problems);
-  if (!problems.empty()) throw admin::StartError("admin.token_file: " + problems.front());
-  problems = admin_->ConfigureJwt(settings_.admin.jwt, *api_);
-  if (!problems.empty()) throw admin::StartError(problems.front());
   admin_->Open();
   admin_->RegisterMetrics(metrics_);
   admin::Probes probes;
@@ -542,7 +538,6 @@ void Node::Stop() {
   acceptor_->Join();
   for (const auto& handshaker : handshakers_) handshaker->RequestStop();
   for (const auto& handshaker : handshakers_) handshaker->Join();
-  listeners_.Stop();
   // While everybody still answers; but this thread reloads nothing any more.
   if (configuration_ != nullptr) configuration_->Stop();
   if (api_ != nullptr) api_->Close();

@@ -16,6 +16,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/admin/accounts/account_service.h"
@@ -56,6 +57,7 @@
 #include "broker/node/peers.h"
 #include "broker/node/readiness.h"
 #include "broker/node/storage.h"
+#include "broker/node/watched_files.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
 #include "broker/session/sessions.h"
@@ -124,6 +126,10 @@ class Node {
   // Before Stop(): if other nodes can take them, starts to disconnect many clients gradually.
   void MaybeBeginShutdownDrain();
   [[nodiscard]] bool ShouldAwaitShutdownDrain() { return peers_->ShouldAwaitShutdownDrain(); }
+  // Reloads the certificates, credentials, ACLs and bans whose files have changed.
+  void PollFiles();
+  // `watch` was created before the constructor's `access` was loaded.
+  void SetAccessWatch(tls::FileWatch watch) { access_files_.Watch(std::move(watch)); }
   // Stops accepting, tells the clients, waits for what they are still sent, ends all threads.
   void Stop();
   // The thread of main, between the two: takes over limits and the memory budget from `now`, and
@@ -154,10 +160,12 @@ class Node {
   void ReadServiceFacts(admin::NodeFacts& facts) const;
   // Requires the acceptor and the overview service.
   [[nodiscard]] metrics::NodeSources GetMetricSources();
-  void ReadBans(const std::string& file, std::vector<std::string>& problems);
+  [[nodiscard]] std::vector<WatchedFiles*> ListWatchedFiles();
+  // Any thread. Certificates have metrics of their own.
+  [[nodiscard]] std::uint64_t CountFailedReloads() const;
+  void SetBanFile(const std::string& path);
+  void ReadBans(std::vector<std::string>& problems);
   void ReloadAccess(std::vector<std::string>& problems);
-  void ReadAdminTokens(std::vector<std::string>& problems);
-  void ReloadAdminJwt(const config::AdminJwt& jwt, std::vector<std::string>& problems);
   // What can be called over the admin port.
   [[nodiscard]] admin::CallTable MakeCalls();
   void OpenAdminPort(admin::CallTable calls);
@@ -180,6 +188,10 @@ class Node {
   admission::Entrance entrance_;
   admission::Guard guard_;
   admin::FileBans file_bans_;
+  std::string ban_path_;
+  WatchedFiles ban_file_{[this](std::vector<std::string>& problems) { ReadBans(problems); }};
+  WatchedFiles access_files_{
+      [this](std::vector<std::string>& problems) { ReloadAccess(problems); }};
   admin::AccountService accounts_;
   hook::Hooks hooks_;
   routing::EpochDomain epochs_;

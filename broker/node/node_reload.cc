@@ -15,30 +15,32 @@
 
 namespace tern::node {
 
-// A file with problems changes nothing.
-void Node::ReadAdminTokens(std::vector<std::string>& problems) {
-  if (api_ == nullptr || settings_.admin.token_file.empty()) return;
-  admission::ParsedAdminTokens parsed = admission::ReadAdminTokens(settings_.admin.token_file);
-  for (const std::string& problem : parsed.problems) {
-    log::Error("failed to reload admin tokens; keeping the previous ones", {{"problem", problem}});
-    problems.push_back(problem);
-  }
-  if (!parsed.problems.empty()) return;
-  api_->UseTokens(std::make_shared<const admission::AdminTokens>(std::move(parsed.tokens)));
+std::vector<WatchedFiles*> Node::ListWatchedFiles() {
+  std::vector<WatchedFiles*> all = listeners_.ListWatchedFiles();
+  std::ranges::copy(admin_->ListWatchedFiles(), std::back_inserter(all));
+  all.push_back(&ban_file_);
+  all.push_back(&access_files_);
+  return all;
 }
 
-void Node::ReloadAdminJwt(const config::AdminJwt& jwt, std::vector<std::string>& problems) {
-  if (api_ == nullptr) return;
-  for (const std::string& problem : admin_->ConfigureJwt(jwt, *api_)) {
-    log::Error("failed to reload admin JWT keys; keeping the previous ones",
-               {{"problem", problem}});
-    problems.push_back(problem);
-  }
+void Node::PollFiles() {
+  for (WatchedFiles* files : ListWatchedFiles()) files->Poll();
+}
+
+std::uint64_t Node::CountFailedReloads() const {
+  return authority_.counters().failed_reloads.Value() + ban_file_.failures() +
+         admin_->CountFailedReloads() +
+         (configuration_ != nullptr ? configuration_->failed_reloads() : 0);
+}
+
+void Node::SetBanFile(const std::string& path) {
+  ban_path_ = path;
+  ban_file_.Watch(WatchPaths({path}));
 }
 
 // A file with problems changes nothing; no file bans nobody.
-void Node::ReadBans(const std::string& file, std::vector<std::string>& problems) {
-  admission::ParsedBans parsed = admission::ReadBans(file);
+void Node::ReadBans(std::vector<std::string>& problems) {
+  admission::ParsedBans parsed = admission::ReadBans(ban_path_);
   for (const std::string& problem : parsed.problems) {
     log::Error("failed to reload the ban list; keeping the previous one", {{"problem", problem}});
     problems.push_back(problem);
@@ -47,7 +49,7 @@ void Node::ReadBans(const std::string& file, std::vector<std::string>& problems)
   if (serving_) {  // At start-up they are among the warnings about the configuration.
     for (const std::string& warning : parsed.warnings) log::Warn(warning);
   }
-  if (!file.empty()) {
+  if (!ban_path_.empty()) {
     log::Info("ban list loaded", {{"clients", parsed.list.clients.size()},
                                   {"users", parsed.list.users.size()},
                                   {"networks", parsed.list.networks.size()}});
@@ -70,10 +72,7 @@ void Node::UseLimits(const config::Settings& now) {
 
 std::vector<config::UnappliedEntry> Node::Reload(const config::Settings& now,
                                                  std::vector<std::string>& problems) {
-  listeners_.Reload(problems);
-  admin_->ReloadCertificates(problems);
   UseLimits(now);
-  expiry_watch_.Configure(settings_, now, ListTlsLayers());
   hooks_.ClearCaches();
   tenants_->SetDefaults(now.tenancy.defaults);
   std::vector<config::UnappliedEntry> unapplied = file_definitions_->Reload(now);
@@ -81,11 +80,11 @@ std::vector<config::UnappliedEntry> Node::Reload(const config::Settings& now,
   ProtectStateTopics(now.bridges);
   std::vector<bridge::Bridges::Entry> old_bridges = bridges_->List();
   bridges_->Apply(now.bridges);
-  ReadBans(now.limits.ban_file, problems);
-  ReadAdminTokens(problems);
-  ReloadAdminJwt(now.admin.jwt, problems);
   admin::CountTopics(now.admin.topic_metrics, *calls_, topic_metrics_);
-  ReloadAccess(problems);
+  SetBanFile(now.limits.ban_file);
+  admin_->SetJwt(now.admin.jwt);
+  for (WatchedFiles* files : ListWatchedFiles()) files->Reload(problems);
+  expiry_watch_.Configure(settings_, now, ListTlsLayers());
   if (nodes_ != nullptr) {
     std::ranges::move(
         admin::ListWaitingBridges(*nodes_, *bridges_, std::move(old_bridges), now.bridges),
@@ -98,6 +97,7 @@ void Node::ReloadAccess(std::vector<std::string>& problems) {
   const std::shared_ptr<const auth::AccessSet> access =
       authority_.Reload(settings_.listeners, problems);
   if (access == nullptr) return;
+  log::Info("credentials and ACLs reloaded");
   // First, because it checks the wills of the clients that the reactors disconnect.
   store_.UseAccess(access);
   for (std::size_t i = 0; i < reactors_.size(); ++i) {

@@ -20,8 +20,9 @@
 namespace tern::node {
 
 int Serve(const config::Sources& sources, const config::Loaded& loaded,
-          const std::shared_ptr<const auth::AccessSet>& access, const sigset_t& signals,
-          StartFailureHandler& start_failure, std::string_view commit, char** argv) {
+          const std::shared_ptr<const auth::AccessSet>& access, const StartupWatches& watches,
+          const sigset_t& signals, StartFailureHandler& start_failure, std::string_view commit,
+          char** argv) {
   const config::Settings& settings = loaded.settings;
   RaiseOpenFileLimit();
   RequireRoomForClients(PlanFileBudget(settings));
@@ -32,9 +33,11 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
     const Chosen chosen{loaded.origins.contains("node.name"),
                         loaded.origins.contains("cluster.shards")};
     // Asked while the node waits for others.
-    const auto stopped = [&signals, &notifier, asked = false, threads = ThreadProbe()]() mutable {
+    const auto stopped = [&signals, &notifier, &port = *admin_port, asked = false,
+                          threads = ThreadProbe()]() mutable {
       threads.CheckIfDue();
       notifier.ReportWaiting();
+      for (WatchedFiles* files : port.ListWatchedFiles()) files->Poll();
       const timespec at_once{};
       for (int signal = 0; (signal = sigtimedwait(&signals, nullptr, &at_once)) > 0;) {
         asked |= signal == SIGTERM || signal == SIGINT;
@@ -50,8 +53,9 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
       return membership;
     });
     admin_port->SetPhase("replaying the journal");
-    Configuration configuration(sources, loaded);
+    Configuration configuration(sources, loaded, watches.configuration);
     Node node(settings, access, storage, &configuration, std::move(admin_port));
+    node.SetAccessWatch(watches.access);
     if (!node.Start(stopped)) {
       node.Stop();
       storage.Close();
@@ -83,6 +87,8 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
         } else {
           node.UpdateScheduling();
           node.LookForPlace();
+          configuration.Poll(node);
+          node.PollFiles();
           node.PollDefinitions();
           node.SampleOverview();
           node.PollRebalance();

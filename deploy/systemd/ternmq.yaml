@@ -8,7 +8,7 @@ listeners:
   # - {type: mqtts, bind: "0.0.0.0:8883", tls: {cert: tls.crt, key: tls.key}}
 auth:
   # To add a user, on all nodes at once: ternctl user add alice
-  # Or in this node's password file: ternctl passwd /etc/ternmq/passwd alice; systemctl reload ternmq
+  # Or in this node's password file: ternctl passwd /etc/ternmq/passwd alice
   password_file: passwd
 mqtt:
   # Overlapping subscriptions get a copy each if they have identifiers. Node-RED loses messages otherwise.

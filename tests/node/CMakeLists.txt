@@ -5,6 +5,7 @@ tern_test(node
     client.cc
     cluster_test.cc
     load_test.cc
+    watched_files_test.cc
   LABELS tsan)
 tern_test(shard_groups LIBS tern_node SOURCES shard_groups_test.cc shard_threads_test.cc LABELS tsan)
 # It replaces clock_gettime(), as the sanitizers do.

@@ -174,10 +174,11 @@ void CounterProblems::Check(const NodeFacts& facts, v1::NodeFindings& findings) 
                     "node " + facts.node + " drops messages at a limit: " + reasons, facts.node);
   }
   if (has_grown("reloads", facts.failed_reloads)) {
-    *findings.add_items() = MakeProblem(
-        problem::kReloadRefused, facts.node,
-        "node " + facts.node + " refused new access files; the previous ones stay in force",
-        facts.node);
+    *findings.add_items() = MakeProblem(problem::kReloadRefused, facts.node,
+                                        "node " + facts.node +
+                                            " refused new access or configuration files, and keeps "
+                                            "the previous ones; its log says why",
+                                        facts.node);
   }
   for (const v1::Bridge& bridge : facts.bridges) {
     reasons.clear();

@@ -30,11 +30,19 @@ void FileWatch::Remember() {
   seen_ = known_;
 }
 
-bool FileWatch::Changed() {
+bool FileWatch::IsTruncated() const {
+  for (std::size_t i = 0; i < seen_.size(); ++i) {
+    const Stamp& now = seen_[i];
+    if (now.size < known_[i].size && (now.size == 0 || now.inode == known_[i].inode)) return true;
+  }
+  return false;
+}
+
+bool FileWatch::Changed(int looks_if_truncated) {
   std::vector<Stamp> now = Look();
-  const bool settled = now == seen_;
+  stable_looks_ = is_changing() && now == seen_ ? stable_looks_ + 1 : 0;
   seen_ = std::move(now);
-  if (!settled || seen_ == known_) return false;
+  if (stable_looks_ < (IsTruncated() ? looks_if_truncated : 1)) return false;
   known_ = seen_;
   return true;
 }

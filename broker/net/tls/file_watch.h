@@ -15,12 +15,16 @@ namespace tern::tls {
 class FileWatch {
  public:
   // Takes what is there now for known.
-  explicit FileWatch(std::vector<std::string> paths);
+  explicit FileWatch(std::vector<std::string> paths = {});
 
   // True once for each change, one look after the look that saw it first.
-  [[nodiscard]] bool Changed();
+  // A file that was emptied or has shrunk in place must stay the same for `looks_if_truncated`.
+  [[nodiscard]] bool Changed(int looks_if_truncated = 1);
   // What is there now is known, e.g. because it has just been read for another reason.
   void Remember();
+  // The last look saw a change that Changed() has not reported yet.
+  [[nodiscard]] bool is_changing() const { return seen_ != known_; }
+  [[nodiscard]] const std::vector<std::string>& paths() const { return paths_; }
 
  private:
   struct Stamp {
@@ -31,10 +35,12 @@ class FileWatch {
     bool operator==(const Stamp&) const = default;
   };
   [[nodiscard]] std::vector<Stamp> Look() const;
+  [[nodiscard]] bool IsTruncated() const;
 
-  const std::vector<std::string> paths_;
+  std::vector<std::string> paths_;
   std::vector<Stamp> known_;
   std::vector<Stamp> seen_;
+  int stable_looks_ = 0;  // of the pending change
 };
 
 }  // namespace tern::tls

@@ -1,7 +1,7 @@
 // The TLS of one listener: makes its pipes with the set of certificates that is in force, and
 // replaces the set while connections live on with the one they were opened with.
 //
-// Life: see net::PipeLayer. Wrap() from any handshaker; Reload() and LookAtFiles() from one thread,
+// Life: see net::PipeLayer. Wrap() from any handshaker; Reload() from one thread,
 // which may block on files; counters from any.
 #pragma once
 
@@ -13,7 +13,6 @@
 #include <string>
 
 #include "broker/net/pipe_layer.h"
-#include "broker/net/tls/file_watch.h"
 #include "broker/net/tls/handshake_result.h"
 #include "broker/net/tls/options.h"
 #include "broker/net/tls/tls_pipe.h"
@@ -30,8 +29,6 @@ class TlsLayer final : public net::PipeLayer, private HandshakeObserver {
 
   // Loads a new set from the same files. With problems the old one stays in force; false then.
   bool Reload(Complaints& complaints);
-  // Whether the files have changed since the last look, see FileWatch. Reload() then.
-  [[nodiscard]] bool FilesChanged() { return watch_.Changed(); }
 
   [[nodiscard]] std::uint64_t handshakes(HandshakeResult result) const noexcept {
     return handshakes_[static_cast<std::size_t>(result)].load(std::memory_order_relaxed);
@@ -53,7 +50,6 @@ class TlsLayer final : public net::PipeLayer, private HandshakeObserver {
   [[nodiscard]] std::shared_ptr<const ContextSet> Current() const;
 
   const Options options_;
-  FileWatch watch_;
   mutable std::mutex mutex_;  // Guards current_; held for a copy only, once per handshake.
   std::shared_ptr<const ContextSet> current_;
   std::array<std::atomic<std::uint64_t>, kHandshakeResults> handshakes_{};

@@ -58,12 +58,9 @@ TEST_F(RotationTest, NewClientsSeeTheNewCertificateAndOldOnesStay) {
   auto before = Connect();
   EXPECT_EQ(before->client.ServerCommonName(), "old");
   Issue("new");
-  EXPECT_FALSE(layer_->FilesChanged());
-  ASSERT_TRUE(layer_->FilesChanged());
   Complaints complaints;
   EXPECT_TRUE(layer_->Reload(complaints));
   EXPECT_EQ(layer_->reloads(), 1U);
-  EXPECT_FALSE(layer_->FilesChanged());
   auto after = Connect();
   EXPECT_EQ(after->client.ServerCommonName(), "new");
   EXPECT_TRUE(Echoes(*before)) << "a reload drops nobody";
