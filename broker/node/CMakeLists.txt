@@ -2,6 +2,7 @@ tern_library(tern_node
   SOURCES
     admin_port.cc
     admission_of.cc
+    catch_up_watch.cc
     certificate_files.cc
     client_drain.cc
     cluster_node.cc

@@ -326,7 +326,13 @@ void Node::UpdateScheduling() {
 }
 
 admin::StatusSources Node::GetStatusSources() {
-  return {*calls_, peers_->lease(), [this] { return Ready(); }};
+  // Nodes that are ready only as the last resort would otherwise make each other unready again.
+  const auto check = [this] {
+    const admin::Health health = Ready();
+    const std::string lag = health.ok ? peers_->CheckCatchUp().reason : "";
+    return lag.empty() ? health : admin::Health{false, lag};
+  };
+  return {*calls_, peers_->lease(), check};
 }
 
 ExpiryWatch::Layers Node::ListTlsLayers() const {
@@ -569,18 +575,20 @@ admin::Health Node::Ready() const {
   if (std::string reason = peers_->ExplainNotServing(); !reason.empty())
     return {false, std::move(reason)};
   if (!stall.empty()) return {false, std::move(stall)};
+  admin::Health catch_up = peers_->CheckCatchUp();
   if (disk_.full()) {
     // Replicas fill up together, and a load balancer must still let their subscribers in.
     const auto free_bytes = static_cast<std::uint64_t>(disk_watch_->free_bytes().Value());
-    return {storage_.CanDeletingRelieve(free_bytes), "the disk of the data directory is full"};
+    return {catch_up.ok && storage_.CanDeletingRelieve(free_bytes),
+            "the disk of the data directory is full"};
   }
   if (pressure_.level() == admission::Pressure::kFull) {
     // Every replica holds the same backlog. If all reported 503, a load balancer would keep out
     // the subscribers that can end the pressure.
-    return {memory_watch_->CanDrainingRelieve(),
+    return {catch_up.ok && memory_watch_->CanDrainingRelieve(),
             "the memory budget is exhausted: only clients that resume a session are accepted"};
   }
-  return {};
+  return catch_up;
 }
 
 }  // namespace tern::node

@@ -17,6 +17,7 @@
 #include "broker/admin/search/search_calls.h"
 #include "broker/admin/sinks/sink_report.h"
 #include "broker/node/admission_of.h"
+#include "broker/node/catch_up_watch.h"
 #include "broker/node/cluster_node.h"
 #include "cluster/bootstrap/membership_watch.h"
 
@@ -69,6 +70,8 @@ class ClusterPeers final : public Peers {
     if (is_stopping_) return "this node is stopping: its clients are being drained";
     return is_drained() ? "this node is drained: clients must use other nodes" : "";
   }
+
+  [[nodiscard]] admin::Health CheckCatchUp() const override { return catch_up_->Check(); }
 
   [[nodiscard]] std::optional<replica::GroupPeers> GetGroupPeers(
       group::Transport* transport) const override {
@@ -124,6 +127,7 @@ class ClusterPeers final : public Peers {
     admin::AddClientShedding(sources.status, is_arbiter(), own);
     auto nodes = std::make_unique<admin::Nodes>(sources.node, std::move(own), cluster_.questions());
     nodes_ = nodes.get();
+    catch_up_ = std::make_unique<CatchUpWatch>(*store_, *nodes_, cluster_.licence());
     sources.overview.AddPublicCalls(nodes_, calls);
     admin::AddClusterWideCalls(*nodes_, calls);
     admin::AddClusterWideDrain(*nodes_, calls);
@@ -138,11 +142,17 @@ class ClusterPeers final : public Peers {
 
   void SetAnswering(bool is_answering) override {
     if (nodes_ == nullptr) return;  // The node stops before it has joined.
-    if (is_answering) return nodes_->BeginAnswering();
-    nodes_->EndAnswering();
+    if (is_answering) {
+      nodes_->BeginAnswering();
+      catch_up_->Poll();
+    } else {
+      catch_up_->Stop();
+      nodes_->EndAnswering();
+    }
   }
 
   void Poll() override {
+    if (catch_up_ != nullptr) catch_up_->Poll();
     const bool has_lease = cluster_.licence().Good();
     quorum_->Poll(has_lease ? std::string() : membership_.rejection());
     // Two old members have a quorum of their own after a recovery, so a lease proves nothing.
@@ -197,6 +207,7 @@ class ClusterPeers final : public Peers {
   admin::RebalanceService rebalance_;
   std::atomic<bool> is_stopping_{false};
   std::chrono::steady_clock::time_point drain_deadline_;
+  std::unique_ptr<CatchUpWatch> catch_up_;
 };
 
 }  // namespace

@@ -60,6 +60,8 @@ class Peers {
   [[nodiscard]] virtual bool is_drained() const { return false; }
   // Any thread. Empty unless the cluster keeps this node from serving clients.
   [[nodiscard]] virtual std::string ExplainNotServing() const { return {}; }
+  // Any thread, after AddUserCalls(). See CatchUpWatch::Check().
+  [[nodiscard]] virtual admin::Health CheckCatchUp() const { return {}; }
 
   // The steps of the wiring, in their order.
   [[nodiscard]] virtual std::optional<replica::GroupPeers> GetGroupPeers(

@@ -3,6 +3,8 @@
 import contextlib
 import json
 import os
+import re
+import shutil
 import sys
 import tempfile
 import unittest
@@ -64,6 +66,26 @@ class Readiness(OwnBrokerTest):
                 disk.slow(0)
             for node in disks:
                 self.await_serving(node)
+
+    def test_a_replacement_that_cannot_finish_is_ready_only_as_the_last_resort(self):
+        with Cluster(3, {**SMALL, "cluster.shards": 32}) as nodes:
+            first, second, new = nodes
+            new.kill()
+            shutil.rmtree(new.data_dir)
+            new.start_again().await_lines(" serving ", 2)
+            # With the first shard it has its vote in the directory. The last ones now lose their quorum.
+            wait_for(lambda: re.search("catching up: ([4-9]|[12].) of 32", new.get("/readyz")[1]), "some shards", 60)
+            second.kill()
+            first.await_ready(60)
+            self.await_unready(new, "catching up")
+            drain = "/cluster/members/tern-0/drain"
+            wait_for(lambda: ask(first, "POST", drain, {"force": True})[0] == 200, "the drain", 30, 0.5)
+            new.await_ready(60)
+            self.assertIn("catching up", new.get("/readyz")[1])
+            self.assertEqual(ask(first, "POST", "/cluster/members/tern-0/resume", {})[0], 200)
+            wait_for(lambda: new.get("/readyz")[0] == 503, "the node to be unready again", 30, 0.1)
+            second.start_again()
+            self.await_serving(new)
 
     def test_full_listeners(self):
         node = self.start(SMALL, listener={"max_connections": 1})
