@@ -25,7 +25,7 @@ def password_line(password):
 
 def may_connect(port, password, client_id=None):
     try:
-        RawClient(port, client_id=client_id, user="ann", password=password.encode()).close()
+        RawClient(port, client_id=client_id, username="ann", password=password.encode()).close()
     except AssertionError:
         return False
     return True
