@@ -30,7 +30,7 @@ class CatchUpTest : public testing::Test {
   }
   void Start(std::uint8_t node, std::string_view name) {
     Commit(directory::RegisterEntry{{name, {node}, "h:1", {1, 1}, kFormat}});
-    Commit(directory::UpEntry{NodeId(node), directory::Incarnation(1)});
+    Commit(directory::UpEntry{NodeId(node), directory_->nodes().Find(NodeId(node))->incarnation});
   }
   void Stop(std::uint8_t node) {
     Commit(directory::DownEntry{NodeId(node), directory::Incarnation(1),
