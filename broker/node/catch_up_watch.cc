@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/admin/calls/ask_shards.h"
+#include "broker/admin/nodes/cluster_drain.h"
 #include "storage/base/log.h"
 
 namespace tern::node {
@@ -85,7 +86,10 @@ void CatchUpWatch::Run(State state) {
     const directory::Nodes& members = view->directory->nodes();
     if (const auto replicas = ReadProgress(members))
       state.pending = catch_up.CountPending(*view, *replicas);
-    if (state.pending == 0 || is_stopping_ || IsOtherNodeReady(members)) alone_since = Clock::now();
+    if (state.pending == 0 || is_stopping_ ||
+        admin::IsAnotherNodeReady(nodes_, members.Find(member_.self())->name)) {
+      alone_since = Clock::now();
+    }
     const Clock::time_point now = Clock::now();
     state.is_last_resort = now - alone_since >= kLastResortAfter;
     if (now - logged >= kCatchUpLogInterval) {
@@ -120,20 +124,6 @@ std::optional<std::vector<life::ReplicaProgress>> CatchUpWatch::ReadProgress(
     }
   }
   return replicas;
-}
-
-// A node that does not respond counts as ready until it is declared down.
-bool CatchUpWatch::IsOtherNodeReady(const directory::Nodes& members) {
-  std::vector<admin::Nodes::Errand<v1::GetClusterStatusRequest, v1::GetClusterStatusResponse>>
-      calls;
-  for (const directory::NodeId id : members.Up()) {
-    const directory::Node& other = *members.Find(id);
-    if (id != member_.self() && !other.profile.arbiter) calls.push_back({other.name, {}});
-  }
-  nodes_.Run("GetClusterStatus", calls, kCatchUpCallTimeout);
-  return std::ranges::any_of(calls, [](const auto& call) {
-    return call.answer.nodes().empty() || call.answer.nodes(0).not_ready().empty();
-  });
 }
 
 }  // namespace tern::node

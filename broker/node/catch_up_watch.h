@@ -43,7 +43,6 @@ class CatchUpWatch {
   void Run(State state);
   [[nodiscard]] std::optional<std::vector<life::ReplicaProgress>> ReadProgress(
       const directory::Nodes& members);
-  [[nodiscard]] bool IsOtherNodeReady(const directory::Nodes& members);
 
   replica::ShardLoops& store_;
   const life::Member& member_;
