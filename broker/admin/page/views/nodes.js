@@ -112,7 +112,7 @@ function confirmRebalance () {
   return openDialog({
     title: 'Rebalance the clients?',
     content: [
-      h('p', {}, 'The fullest nodes disconnect their surplus clients, so that these reconnect to other nodes. Their wills are published.'),
+      h('p', {}, 'The fullest nodes disconnect their surplus clients, which reconnect elsewhere. Their wills are published.'),
       textField('Disconnects per second', 'rate', { type: 'number', min: 1, max: 10000, value: 100, required: true })
     ],
     action: 'Rebalance',
@@ -160,5 +160,6 @@ export function showNodes (context) {
     load: (attempt) => get('/cluster/rebalance', {}, attempt),
     render: (run) => renderRebalance(run, () => rebalance.refresh())
   })
-  return [pageHeader('Nodes'), card('', nodes), card('Client balance', rebalance.element), card('Shard placement', shards.element)]
+  return [pageHeader('Nodes'), card('', nodes), card('Client balance', rebalance.element),
+    card('Shard placement', shards.element)]
 }
