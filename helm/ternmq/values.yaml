@@ -18,6 +18,23 @@ scaleDown:
   # Empty: requests 10m of CPU and 16Mi of memory, with a limit of 64Mi.
   resources: {}
 
+# A Job runs `ternctl cluster rebalance` after every upgrade and rollback, once all pods are updated and ready. Requires
+# admin.tokenSecret. It is left out with a partition or OnDelete in updateStrategy.
+rebalance:
+  enabled: false
+  # Clients disconnected per second.
+  rate: 100
+  # Time for the load balancer to notice the last pod.
+  delaySeconds: 30
+  # The rebalance stops if disconnected clients are not back within this time.
+  reconnectTimeoutSeconds: 30
+  # Time for the rollout and the rebalance. Give Helm a --timeout that is longer.
+  timeoutSeconds: 900
+  # As in scaleDown.
+  podAnnotations: {}
+  podLabels: {}
+  resources: {}
+
 cluster:
   # A pod whose volume is stale or corrupt moves its data aside on that volume and rejoins empty, once a quorum of the other
   # pods holds everything. false: it exits with code 3 until you delete its claim. See deploy/docs/recovery.md.
@@ -44,6 +61,9 @@ image:
   tag: ""
   # sha256:... Takes precedence over the tag.
   digest: ""
+  # The TernMQ version of an image that is older than the chart, such as 0.8.0, unless the tag begins with it. The chart then
+  # leaves out the options that this version would refuse.
+  version: ""
   pullPolicy: IfNotPresent
   # Names of image pull Secrets in the release's namespace.
   pullSecrets: []
@@ -134,7 +154,7 @@ admin:
 #   streams: [{name: telemetry, filters: ["sensors/#"], max_age: 7d, max_bytes: 1GiB}]
 #   queues: [{name: jobs, filter: "jobs/#"}]
 # Overrides what the chart generates. cluster.listen, advertise, seeds, expect and tls cannot be set here, nor can
-# node.role. node.data_dir must be on a volume.
+# node.role. node.data_dir must be on a volume. A change of reloadable keys restarts no pod.
 # A stream, queue or sink takes effect when all running pods have it. Together they may take about half of the data volume.
 config: {}
 
@@ -175,6 +195,7 @@ extraEnv: []
 envFrom: []
 
 # Volume and VolumeMount objects for the broker, for example with JWT keys, SCRAM users, bans, pre-shared keys or CRLs.
+# Avoid subPath: Kubernetes never updates such a file.
 extraVolumes: []
 extraVolumeMounts: []
 # Container objects. They can mount extraVolumes and the volume `data`.
@@ -227,8 +248,8 @@ resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 1Gi}
 
-# On SIGTERM a node disconnects its clients and transfers leadership, which takes a few seconds. The grace period must
-# cover that plus preStopSeconds.
+# A stopping pod disconnects its clients gradually, within this period less preStopSeconds and 15 s for the rest of the
+# shutdown. config.node.shutdown_drain can shorten that.
 terminationGracePeriodSeconds: 60
 # Delay between the pod's removal from the Service and SIGTERM, so that load balancers can stop sending traffic.
 preStopSeconds: 5
@@ -250,7 +271,7 @@ probes:
   startup: {periodSeconds: 5, failureThreshold: 720}
   # Checks the local process only.
   liveness: {periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
-  # Fails while the node should get no clients, for example without a quorum.
+  # Fails while the node should get no clients, for example without a quorum, and until its replicas have caught up.
   readiness: {periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 2}
 
 # The defaults meet the Pod Security Standard "restricted". Set a key to null to remove it, for example runAsUser,

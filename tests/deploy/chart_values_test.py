@@ -3,6 +3,7 @@
 helm_test.py checks the same renderings against the schemas of Kubernetes and with the broker's own check.
 """
 
+import os
 import pathlib
 import re
 import shutil
@@ -10,7 +11,7 @@ import subprocess
 import tempfile
 import unittest
 
-from helm_test import CHART, HERE, SETS, TERNCTL, TOKEN, TOP, main, manifests, notes, of_kind, render, yaml
+from helm_test import CHART, HERE, SETS, TERNCTL, TOKEN, TOP, main, manifests, notes, of_kind, render, variables, yaml
 from harness import broker_program
 
 NINE = SETS["nine nodes"]
@@ -38,6 +39,7 @@ REFUSED = [
     ({"updateStrategy": {"rollingUpdate": {"maxUnavailable": 2}}}, "at '/updateStrategy/rollingUpdate/maxUnavailable'"),
 ]
 INCONSISTENT = [
+    ({"rebalance": {"enabled": True}}, "rebalance needs admin.tokenSecret.name"),
     ({**PUBLIC, "replicaCount": 0}, "replicaCount 0 would delete all data"),
     ({"resources": {"requests": {"memory": "1.1G"}}}, "resources.requests.memory is 1.1G, which exceeds"),
     ({"config": {"node": {"memory": "1025 MiB"}}}, "config.node.memory is 1025 MiB, which exceeds resources.limits.memory (1Gi)"),
@@ -85,7 +87,16 @@ def get_pod(values, kind="StatefulSet"):
 
 
 def get_config_text(values):
-    return find(values, "ConfigMap")["data"]["ternmq.yaml"]
+    return find(values, "ConfigMap", "release-ternmq")["data"]["ternmq.yaml"]
+
+
+def read_mounted_config(pod, objects):
+    """The file that the kubelet projects for `pod` while `objects` exist. Of two with one name, the later counts."""
+    maps = {each["metadata"]["name"]: each["data"] for each in of_kind(objects, "ConfigMap")}
+    text = None
+    for source in (each["configMap"] for each in pod["volumes"][0]["projected"]["sources"]):
+        text = maps.get(source["name"], {}).get(source["items"][0]["key"] if "items" in source else "ternmq.yaml", text)
+    return text
 
 
 @unittest.skipIf(yaml is None, "not installed: python3-yaml")
@@ -143,6 +154,46 @@ class Values(unittest.TestCase):
             self.assertEqual(get_stable_parts(count), get_stable_parts(9), count)
         templates = [find({**NINE, "config": {"cluster": {"replace_after": "1h"}}}, "StatefulSet"), find(NINE, "StatefulSet")]
         self.assertNotEqual(*(each["spec"]["template"] for each in templates))
+
+    def test_reloadable_keys_reach_the_running_pods(self):
+        values = {"config": {"log": {"level": "warn"}, "limits.connect_rate": 5, "tenancy": {"defaults": {"max_sessions": 9}},
+                             "streams": [{"name": "a", "filters": ["#"]}]}}
+        self.assertEqual(find(values, "StatefulSet"), find({}, "StatefulSet"))
+        self.assertIn("--watch-config", get_pod({})["containers"][0]["args"])
+        without_hooks = manifests(values, command=("template", "--no-hooks"))
+        self.assertEqual(read_mounted_config(get_pod({}), manifests({}) + without_hooks), get_config_text(values))
+
+    def test_each_pod_reads_the_configuration_of_its_own_revision(self):
+        reloadable = {"config": {"log": {"level": "warn"}}}
+        for values in ({"config": {"log": {"format": "text"}}}, {**reloadable, "image": {"tag": "9.9.9"}},
+                       {**reloadable, "sinkSecrets": ["db"]}):
+            for each in ({}, values):
+                self.assertEqual(read_mounted_config(get_pod(each), manifests({}) + manifests(values)), get_config_text(each))
+
+    def test_an_image_of_0_8_gets_no_newer_option_and_restarts_for_every_key(self):
+        values = {"replicaCount": 3, "image": {"tag": "stable", "version": "0.8.0"}}
+        self.assertNotRegex(str(get_pod(values)), "watch-config|SHUTDOWN_DRAIN")
+        self.assertNotEqual(get_pod(values), get_pod({**values, "config": {"log": {"level": "warn"}}}))
+
+    def test_clients_are_shed_within_the_grace_period(self):
+        for values, expected in (({}, "40s"), ({"terminationGracePeriodSeconds": 10}, "0s"),
+                                 ({"config": {"node.shutdown_drain": "9s"}}, None)):
+            broker = get_pod({"replicaCount": 3, **values})["containers"][0]
+            self.assertEqual(variables(broker, "pod").get("TERNMQ_NODE__SHUTDOWN_DRAIN"), expected)
+
+    def test_the_rebalance_job_waits_for_the_rollout_and_fails_only_without_it(self):
+        _, job = of_kind(manifests(PUBLIC), "Job")
+        container, = job["spec"]["template"]["spec"]["containers"]
+        environment = {**variables(container, ""), "TIMEOUT_SECONDS": "0", "DELAY_SECONDS": "0", "PATH": os.environ["PATH"]}
+        self.assertEqual(find(PUBLIC, "Service", environment["UPDATED_PODS"])["spec"]["selector"],
+                         find(PUBLIC, "StatefulSet")["spec"]["template"]["metadata"]["labels"])
+        for ready, code, message in ((2, 1, "2 of 3 pods are updated"), (3, 0, "but the rebalance is not")):
+            script = f"getent() {{ seq {ready}; }}; timeout() {{ false; }}\n{container['command'][-1]}"
+            done = subprocess.run(["bash", "-c", script], env=environment, capture_output=True, text=True, check=False)
+            self.assertEqual(done.returncode, code)
+            self.assertIn(message, done.stderr)
+        canary = {**PUBLIC, "updateStrategy": {"rollingUpdate": {"partition": 2}}}
+        self.assertIn("-leave-", find(canary, "Job")["metadata"]["name"])
 
     def test_scaling_to_zero_removes_no_member(self):
         values = {**NINE, "replicaCount": 0}

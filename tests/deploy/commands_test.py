@@ -61,8 +61,8 @@ CHECK_PATHS = 'for word in "$@"; do case $word in deploy/* | helm/*) ls "$word" 
 KUBECTL = r"""
 echo "$*" >> /tmp/kubectl.calls
 case $* in
-  "scale statefulset mqtt-ternmq --replicas=0") systemctl stop ternmq ;;
-  "scale statefulset mqtt-ternmq --replicas=3") systemctl start ternmq ;;
+  "upgrade mqtt "*" replicaCount=0") systemctl stop ternmq ;;
+  "upgrade mqtt "*" replicaCount=3") systemctl start ternmq ;;
   "get statefulset mqtt-ternmq "*) printf registry/ternmq:1 ;;
   "apply -f -") cat > /tmp/pod.yaml ;;
   "exec ternmq-recovery -- "*) exec runuser -u ternmq -- "${@:4}" ;;
@@ -246,7 +246,8 @@ class Install(PageTest):
         self.type(survivor, clean_up)
 
     def recover_with_kubectl(self, survivor, blocks):
-        survivor.add_stand_in("kubectl", KUBECTL)
+        for program in ("kubectl", "helm"):
+            survivor.add_stand_in(program, KUBECTL)
         self.assertIn("only member of the new cluster", self.type(survivor, *blocks))
         self.assert_has_retained(survivor)
         self.assertEqual(re.findall(r"delete pvc (\S+)", survivor.run("cat /tmp/kubectl.calls")),

@@ -105,7 +105,7 @@ SETS = {
         "tls": {"certManager": ISSUER}, "auth": USERS, "service": {"type": "LoadBalancer"},
         "ingress": {"ws": {"enabled": True, "hosts": ["mqtt.example.org"]}}},
     "public": {
-        "replicaCount": 3, "auth": USERS, "admin": TOKEN, "minReadySeconds": 0,
+        "replicaCount": 3, "auth": USERS, "admin": TOKEN, "minReadySeconds": 0, "rebalance": {"enabled": True},
         "listeners": {"mqtts": {"enabled": True, "appProtocol": "tls"}},
         "extraListeners": [{"name": "devices", "type": "mqtts", "port": 8884, "config": {"max_connections": 20000000}}],
         "tls": {"certManager": {**ISSUER, "dnsNames": ["mqtt.example.org"], "serviceNames": False,
@@ -469,13 +469,6 @@ class Rendered(unittest.TestCase):
 
         self.assertEqual(fixed({}), fixed({"image": {"tag": "9.9.9"}, "admin": TOKEN, "auth": USERS, "config": {"log": {"level": "warn"}}}))
 
-    def test_another_configuration_restarts_the_pod(self):
-        def sums(values):
-            return of_kind(manifests(values), "StatefulSet")[0]["spec"]["template"]["metadata"]["annotations"]["checksum/config"]
-
-        self.assertEqual(sums({}), sums({}))
-        self.assertNotEqual(sums({}), sums({"config": {"log": {"level": "warn"}}}))
-
     def test_alerts_arrive_whole(self):
         rule = of_kind(manifests(SETS["monitored"]), "PrometheusRule")[0]
         alerts = [one["alert"] for group in rule["spec"]["groups"] for one in group["rules"] if "alert" in one]
@@ -484,7 +477,7 @@ class Rendered(unittest.TestCase):
 
     def test_names_stay_within_what_kubernetes_takes(self):
         long = "r" * 53
-        for one in manifests({"nameOverride": "n" * 60}, name=long):
+        for one in manifests({**SETS["public"], "nameOverride": "n" * 60}, name=long):
             self.assertLessEqual(len(one["metadata"]["name"]), 63, one["metadata"]["name"])
 
     def test_notes_say_what_matters(self):

@@ -236,7 +236,8 @@ class Kubernetes:
         self._start("coredns", "-conf", self.folder / "Corefile")
         # Bound by the scheduler: a pod that was there before its claim had a volume would wait for minutes.
         self.apply({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": CLASS},
-                    "provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer"},
+                    "provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer",
+                    "allowVolumeExpansion": True},
                    *(self._disk(number) for number in range(self.disks)))
 
     def _disk(self, number):

@@ -6,7 +6,6 @@
 set -euo pipefail
 
 headless=$STATEFULSET-headless
-token=
 endpoint=
 problem=
 
@@ -15,26 +14,14 @@ fail() {
   exit 1
 }
 
-# The file has lines of TOKEN [ROLE NAME]. It is missing before Argo CD's first sync, which may create the Secret.
-read_write_token() {
-  local word role
-  [[ -r ${TOKEN_FILE:-} ]] || return 0
-  while read -r word role _ || [[ $word ]]; do
-    if [[ $word && $word != '#'* && $role != read ]]; then
-      token=$word
-      return
-    fi
-  done <"$TOKEN_FILE"
-}
-
 run_ternctl() {
-  ternctl --endpoint "$endpoint" --token-file <(echo "$token") "$@" 2>&1
+  ternctl --endpoint "$endpoint" --token-file <(print_write_token) "$@" 2>&1
 }
 
 # Sets `members` to JSON from one of the remaining nodes. It must be ready, or its view could be outdated.
 fetch_members() {
   local i
-  if [[ ! $token ]]; then
+  if [[ ! $(print_write_token) ]]; then
     problem="scaling down uses the admin API, which requires a write token in admin.tokenSecret"
     return 1
   fi
@@ -99,7 +86,6 @@ request_leaves() {
   done
 }
 
-read_write_token
 last_answer=
 reported=
 while true; do

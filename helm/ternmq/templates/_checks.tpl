@@ -147,6 +147,9 @@
 {{- end -}}
 {{- end -}}
 {{- if not .Values.admin.tokenSecret.name -}}
+{{- if (.Values.rebalance).enabled -}}
+{{- fail "rebalance needs admin.tokenSecret.name: without a token the admin port is reachable only inside the pod" -}}
+{{- end -}}
 {{- if ((.Values.ingress).console).enabled -}}
 {{- fail "ingress.console needs admin.tokenSecret.name: without a token the admin port is reachable only inside the pod" -}}
 {{- end -}}

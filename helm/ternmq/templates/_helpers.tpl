@@ -47,6 +47,14 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- with .Values.image.digest }}@{{ . }}{{ end -}}
 {{- end -}}
 
+{{- /* Not empty if the image is known to be older than a version. Dot: a list of root and that version. */ -}}
+{{- define "ternmq.imageBefore" -}}
+{{- $image := (index . 0).Values.image -}}
+{{- with $image.version | default $image.tag | toString | regexFind "^v?0[.](0|[1-9][0-9]*)" -}}
+{{- if semverCompare (print "<" (index $ 1)) . -}}yes{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{- /* Not empty for a cluster. A release that is scaled to zero keeps the objects of one, which its stopping pods may need. */ -}}
 {{- define "ternmq.isCluster" -}}
 {{- if ne (int .Values.replicaCount) 1 -}}yes{{- end -}}
@@ -176,7 +184,7 @@ cluster:
   listen: "{{ if .Values.ipv6 }}[::]{{ else }}0.0.0.0{{ end }}:{{ include "ternmq.clusterPort" . }}"
   {{- include "ternmq.bootstrap" . | nindent 2 }}
   {{- /* An image before 0.8.0 would refuse the key. */}}
-  {{- if not (or (eq (toString .Values.cluster.autoRejoin) "false") (regexMatch "^v?0[.][0-7]([.]|$)" (toString .Values.image.tag))) }}
+  {{- if not (or (eq (toString .Values.cluster.autoRejoin) "false") (include "ternmq.imageBefore" (list . "0.8"))) }}
   auto_rejoin: true
   {{- end }}
   {{- if include "ternmq.hasClusterTls" . }}
@@ -225,11 +233,22 @@ exec:
 
 {{- /* Checksum of the settings that a running node needs a restart for. Seeds and expect only serve to find the cluster. */ -}}
 {{- define "ternmq.configChecksum" -}}
-{{- $config := include "ternmq.config" . | fromYaml -}}
-{{- with $config.cluster -}}
-{{- $_ := set $config "cluster" (omit . "seeds" "expect") -}}
+{{- $ignored := list "cluster.seeds" "cluster.expect" -}}
+{{- if not (include "ternmq.imageBefore" (list . "0.9")) -}}
+{{- $ignored = concat $ignored (.Files.Lines "files/reloadable-keys.txt") -}}
 {{- end -}}
-{{- toYaml $config | sha256sum -}}
+{{- $settings := include "ternmq.flatten" (list (include "ternmq.config" . | fromYaml) "") | fromYaml -}}
+{{- range keys $settings -}}
+{{- if has (splitList "[" . | first) $ignored -}}
+{{- $_ := unset $settings . -}}
+{{- end -}}
+{{- end -}}
+{{- toYaml $settings | sha256sum -}}
+{{- end -}}
+
+{{- /* Identifies the pod template, and so changes exactly when the pods restart. */ -}}
+{{- define "ternmq.revision" -}}
+{{- include "ternmq.podTemplate" (list . "none") | fromYaml | toJson | sha256sum | trunc 10 -}}
 {{- end -}}
 
 {{- /* The annotations of an object, with their key. Dot: a list of root and the object's own annotations. */ -}}

@@ -1,4 +1,4 @@
-{{- /* What the broker's pods, the scale-down Job and the test pod have in common. */ -}}
+{{- /* What the broker's pods, the Jobs and the test pod have in common. */ -}}
 
 {{- /* The fallbacks equal values.yaml; see the note on --reuse-values in _helpers.tpl. */ -}}
 {{- define "ternmq.podSecurityContext" -}}
@@ -45,6 +45,6 @@ imagePullSecrets:
 {{- /* Labels of a pod that is no broker, and that the Services must not select. Dot: a list of root and the name's suffix. */ -}}
 {{- define "ternmq.hookPodLabels" -}}
 {{- $root := index . 0 -}}
-app.kubernetes.io/name: {{ include "ternmq.name" $root | trunc 57 }}-{{ index . 1 }}
+app.kubernetes.io/name: {{ include "ternmq.name" $root | trunc (sub 62 (len (index . 1)) | min 57 | int) }}-{{ index . 1 }}
 app.kubernetes.io/instance: {{ $root.Release.Name }}
 {{- end -}}

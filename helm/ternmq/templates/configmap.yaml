@@ -7,3 +7,6 @@ metadata:
 data:
   ternmq.yaml: |
     {{- include "ternmq.config" . | nindent 4 }}
+  # Only pods of the current revision select this key.
+  {{ include "ternmq.revision" . }}.yaml: |
+    {{- include "ternmq.config" . | nindent 4 }}

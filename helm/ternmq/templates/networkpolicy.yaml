@@ -27,6 +27,10 @@ spec:
         {{- toYaml . | nindent 8 }}
         - podSelector:
             matchLabels: {{- include "ternmq.hookPodLabels" (list $ "leave") | nindent 14 }}
+        {{- if ($.Values.rebalance).enabled }}
+        - podSelector:
+            matchLabels: {{- include "ternmq.hookPodLabels" (list $ "rebalance") | nindent 14 }}
+        {{- end }}
       {{- end }}
     {{- if include "ternmq.isCluster" . }}
     - ports:

@@ -1,0 +1,39 @@
+{{- $values := .Values.rebalance | default dict }}
+{{- $strategy := .Values.updateStrategy | default dict }}
+{{- $partial := or (eq (toString $strategy.type) "OnDelete") (int ($strategy.rollingUpdate).partition) }}
+{{- if and $values.enabled (gt (int .Values.replicaCount) 1) (not $partial) }}
+{{- $revision := include "ternmq.revision" . }}
+{{- $service := printf "%s-%s" (include "ternmq.fullname" .) $revision }}
+# Tells the Job through DNS how far the rollout is, so that it needs no access to the Kubernetes API.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $service }}
+  labels: {{- merge (dict "app.kubernetes.io/component" "rollout") (include "ternmq.labels" . | fromYaml) | toYaml | nindent 4 }}
+  {{- include "ternmq.annotations" (list . nil) }}
+spec:
+  clusterIP: None
+  selector:
+    {{- include "ternmq.selectorLabels" . | nindent 4 }}
+    ternmq/revision: {{ quote $revision }}
+  ports:
+    - {name: admin, port: {{ .Values.admin.port }}, targetPort: admin, protocol: TCP}
+---
+{{- $env := dict
+  "UPDATED_PODS" $service
+  "RATE" ($values.rate | default 100)
+  "DELAY_SECONDS" ($values.delaySeconds | default 30)
+  "RECONNECT_TIMEOUT_SECONDS" ($values.reconnectTimeoutSeconds | default 30) }}
+{{- $spec := include "ternmq.jobSpec" (list . "rebalance" $values $env) }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "ternmq.fullname" . | trunc 46 }}-rebalance-{{ sha256sum $spec | trunc 6 }}
+  labels: {{- include "ternmq.labels" . | nindent 4 }}
+  {{- $hook := dict
+    "helm.sh/hook" "post-upgrade,post-rollback"
+    "helm.sh/hook-delete-policy" "before-hook-creation"
+    "helm.sh/hook-output-log-policy" "hook-succeeded,hook-failed" }}
+  {{- include "ternmq.annotations" (list . $hook) }}
+spec: {{- $spec | nindent 2 }}
+{{- end }}
