@@ -78,7 +78,11 @@ void LinkHealth::RecordBreak(std::uint64_t now_ms) {
 
 void LinkHealth::Update(bool is_needed, std::uint64_t now_ms) {
   if (Works(now_ms)) {
-    if (is_needed || now_ms >= faulty_ms_ + GetProbationMs()) state_ = State::kGood;
+    // Pauses that are nearly failures would soon exclude the node again.
+    const bool still_pauses =
+        is_bad() && IsUnsteady(now_ms) && now_ms < paused_ms_ + kLinkProbationMs;
+    if (is_needed || (now_ms >= faulty_ms_ + GetProbationMs() && !still_pauses))
+      state_ = State::kGood;
   } else if (state_ == State::kGood) {
     RecordBreak(now_ms);
   } else {

@@ -14,6 +14,8 @@ constexpr std::uint64_t kProbeRoundMs = 500;
 constexpr std::uint64_t kRoundsPerMtuProbe = 20;
 constexpr std::size_t kMtuProbeBytes = 9216;
 constexpr std::uint64_t kMonitorTurnGapMaxMs = 200;
+// A serving set that has kept its leases for this long is not given up for an unsteady link.
+constexpr std::uint64_t kServingSetProvenMs = 15'000;
 
 }  // namespace
 
@@ -69,7 +71,9 @@ void LinkMonitor::Turn(const DirectoryView& view, const NodeCondition& condition
   if (has_news) ++own.version;
   if (has_news || has_changed_ || leader_ != view.leader || voters_ != view.voters)
     UpdateServingSet(view);
-  if (connectivity_.serving_set) had_serving_set_ms_ = now_ms_;
+  const std::optional<directory::NodeSet>& serving = connectivity_.serving_set;
+  if (serving) had_serving_set_ms_ = now_ms_;
+  if (!serving || (*serving & ~connectivity_.leased).any()) disturbed_ms_ = now_ms_;
   UpdateQuarantine();
   for (auto& [name, peer] : peers_) SendProbes(name, peer, has_news);
 }
@@ -134,12 +138,16 @@ void LinkMonitor::JudgeLinks(LinkState& own) {
   const bool is_needed = now_ms_ >= had_serving_set_ms_ + kProbeRoundMs;
   for (auto& [name, peer] : peers_) {
     peer.health.Update(is_needed, now_ms_);
-    own.good_links[directory::PlaceOf(peer.id)] = peer.health.is_good();
-    own.unsteady_links[directory::PlaceOf(peer.id)] = peer.health.IsUnsteady(now_ms_);
+    const std::uint32_t place = directory::PlaceOf(peer.id);
+    own.good_links[place] = peer.health.is_good();
+    own.unsteady_links[place] =
+        peer.health.IsUnsteady(now_ms_) &&
+        (now_ms_ < disturbed_ms_ + kServingSetProvenMs || states_[self_].unsteady_links[place]);
     const std::string_view reason = peer.health.Diagnose(now_ms_);
     if (!reason.empty() && !std::exchange(peer.has_warned, true)) {
-      log::Warn("the link to a peer is bad; check the network between the two nodes, and its MTU",
-                {{"peer", name}, {"reason", reason}});
+      log::Warn(
+          "the link to a peer is bad; check the network, its MTU, and the CPU load of both nodes",
+          {{"peer", name}, {"reason", reason}});
     } else if (peer.health.is_good() && std::exchange(peer.has_warned, false)) {
       log::Info("the link to a peer is good again", {{"peer", name}});
     }
@@ -164,7 +172,8 @@ void LinkMonitor::UpdateServingSet(const DirectoryView& view) {
       graph.links[place][to] = to != place && state.good_links[to] && other.good_links[place];
     }
   }
-  connectivity_.serving_set = directory::ChooseServingSet(graph, *directory_, voters_, leader_);
+  const auto chosen = directory::ChooseServingSet(graph, *directory_, voters_, leader_);
+  if (std::exchange(connectivity_.serving_set, chosen) != chosen) disturbed_ms_ = now_ms_;
   connectivity_.hung_disks = graph.hung_disks;
   connectivity_.successors = graph.links[directory::PlaceOf(self_)] & ~graph.hung_disks &
                              connectivity_.serving_set.value_or(graph.running);

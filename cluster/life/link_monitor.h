@@ -57,7 +57,6 @@ class LinkMonitor final : private peer::Owner {
   void UpdatePeers();
   void ReadProbes(const peer::Batch& batch);
   void ReadTraffic();
-  // Returns the good ones.
   void JudgeLinks(LinkState& own);
   void UpdateServingSet(const DirectoryView& view);
   void UpdateQuarantine();
@@ -71,6 +70,7 @@ class LinkMonitor final : private peer::Owner {
   std::uint64_t now_ms_ = 1;  // leaves out the pauses of this process
   std::uint64_t next_traffic_ms_ = 0;
   std::uint64_t had_serving_set_ms_ = 0;
+  std::uint64_t disturbed_ms_ = 0;  // when the serving set last changed, or a member had no lease
   std::shared_ptr<const directory::Directory> directory_;
   std::map<std::string, PeerState> peers_;
   std::map<NodeId, LinkState> states_;

@@ -131,6 +131,18 @@ TEST_F(LinkHealthTest, ShortPausesMakeALinkUnsteadyButNotBad) {
   EXPECT_FALSE(health.IsUnsteady(now_ms));
 }
 
+TEST_F(LinkHealthTest, ABadLinkReturnsOnlyWhenItsPausesHaveEnded) {
+  for (int pause = 0; pause < 10; ++pause) {
+    round_trip_ms = 1100;
+    Run(pause == 3 ? 3500 : 1400);
+    round_trip_ms = 1;
+    Run(500);
+    EXPECT_EQ(health.is_bad(), pause >= 3) << pause;
+  }
+  Run(10'000);
+  EXPECT_TRUE(health.is_good());
+}
+
 TEST(LinkProbeTest, HasTheDocumentedBytes) {
   const std::vector<std::uint8_t> bytes{1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 1, 0, 3,
                                         0, 0, 0, 0, 0, 0, 0, 1, 4, 0, 0, 0, 0, 0, 0, 0, 5, 0, 0,
