@@ -116,7 +116,10 @@ void Member::NotifyListener() {
   gauges_.up.Set(std::ssize(directory_.nodes().Up()));
   gauges_.down.Set(std::ranges::count_if(
       nodes, [](const auto& entry) { return !entry.second.Alive() && !entry.second.Gone(); }));
-  gauges_.formats.Set(directory_.GetFormat().raw());
+  const std::int64_t format = directory_.GetFormat().raw();
+  if (range_.is_first() && format != gauges_.formats.Value() && !nodes.empty())
+    log::Info("cluster format in use", {{"format", format}});
+  gauges_.formats.Set(format);
   listener_.OnNodes();
   for (const auto& [id, node] : nodes) {
     const auto known = known_.find(id);

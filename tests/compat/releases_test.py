@@ -66,6 +66,7 @@ class Fixture:
         """Every cluster changes to the newest format, and to one leader per shard."""
         newest = read_newest_format(broker_program())
         wait_for(lambda: all(node.metric("ternmq_formats") == newest for node in nodes), f"format {newest}", DEADLINE_S)
+        nodes[0].await_lines(f"cluster format in use format={newest}")
         await_leaders(nodes, 16)
 
 
