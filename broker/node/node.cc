@@ -349,6 +349,7 @@ ExpiryWatch::Layers Node::ListTlsLayers() const {
 
 void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
   facts.waits = store_watch_.ListWaits();
+  if (serving_) facts.unready_reason = readiness_->Check();
   if (const admin::QuorumWatch* const quorum = peers_->quorum()) {
     facts.has_lease = peers_->lease()->Good();
     facts.reachable = quorum->GetStatus().reachable;

@@ -117,6 +117,9 @@ TEST(DefinitionProblems, NameTheNodeAndTheCause) {
   const auto findings = FindNodeProblems(facts);
   ASSERT_EQ(findings.items_size(), 1);
   EXPECT_EQ(findings.items(0).kind(), "definition_not_applied");
+  facts.unapplied_definitions = {{"tenant acme", "node b lacks it"}};
+  EXPECT_EQ(FindNodeProblems(facts).items(0).subject_type(), "tenant");
+  EXPECT_EQ(FindNodeProblems(facts).items(0).subject(), "acme");
   EXPECT_THAT(findings.items(0).message(),
               ::testing::EndsWith("node a is not in effect: node b lacks it"));
 }

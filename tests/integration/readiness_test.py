@@ -10,6 +10,7 @@ import tempfile
 import unittest
 
 from harness import OwnBrokerTest, main, ternmq_only, wait_for
+from problems_test import await_problems
 from raw_client import RawClient
 from support.admin_port import ask
 from support.broker_process import BrokerProcess
@@ -92,6 +93,8 @@ class Readiness(OwnBrokerTest):
         with RawClient(node.port) as client:
             self.await_unready(node, "max_connections")
             self.assertIn("drained", node.get("/readyz")[1], "HAProxy must keep the existing connections")
+            listed = await_problems(node, {("node_not_ready", "test-node")})
+            self.assertIn("max_connections", listed["node_not_ready"]["message"])
             client.ping()
         self.await_serving(node)
 

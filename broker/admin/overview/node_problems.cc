@@ -25,9 +25,11 @@ std::string AppendCause(const std::string& sentence, const std::string& cause) {
 }
 
 void CheckResources(const NodeFacts& facts, v1::NodeFindings& findings) {
-  const auto add = [&](const ProblemKind& kind, const char* text) {
+  const auto add = [&](const ProblemKind& kind, const std::string& text) {
     *findings.add_items() = MakeProblem(kind, facts.node, "node " + facts.node + text, facts.node);
   };
+  if (facts.has_lease && !facts.unready_reason.empty())
+    add(problem::kNodeNotReady, " is not ready: " + facts.unready_reason);
   if (facts.is_disk_full) {
     add(problem::kDiskFull, " has a full disk, and rejects QoS 1 and 2 publishes");
   }
@@ -207,8 +209,10 @@ v1::NodeFindings FindNodeProblems(const NodeFacts& facts) {
   for (const auto& [name, reason] : facts.unapplied_definitions) {
     const std::string text = "the definition of " + name + " in the configuration of node " +
                              facts.node + " is not in effect";
+    ProblemKind kind = problem::kDefinitionNotApplied;
+    if (name.starts_with("tenant ")) kind.subject_type = "tenant";
     *findings.add_items() =
-        MakeProblem(problem::kDefinitionNotApplied, name, AppendCause(text, reason), facts.node);
+        MakeProblem(kind, name.substr(name.find(' ') + 1), AppendCause(text, reason), facts.node);
   }
   return findings;
 }

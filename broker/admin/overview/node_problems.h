@@ -38,6 +38,7 @@ struct NodeFacts {
   std::string node;
   std::int64_t now_s = 0;  // since the Unix epoch
   bool has_lease = true;
+  std::string unready_reason;  // a hung thread, closed listeners and the like; empty if none
   bool is_disk_full = false;
   std::string stream_excess;  // why the streams do not fit the disk; empty if they do
   std::uint64_t memory_bytes = 0;

@@ -31,6 +31,7 @@ inline constexpr ProblemKind
     kDrainedNodeDown{"node_down", kWarning, "node", "#ternmqnodedown"},
     kNodeUnreachable{"node_unreachable", kCritical, "node", "#ternmqnodedown"},
     kNodeCutOff{"node_cut_off", kCritical, "node", "#ternmqnodecutoff"},
+    kNodeNotReady{"node_not_ready", kCritical, "node", "#a-node-is-not-ready"},
     kLinkBroken{"link_broken", kCritical, "link", "#a-link-is-broken"},
     kStoreStuck{"store_stuck", kCritical, "node", "#ternmqstorestuck"},
     kDiskFull{"disk_full", kCritical, "node", "#ternmqdiskfull"},
