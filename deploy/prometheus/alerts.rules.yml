@@ -54,7 +54,8 @@ groups:
           description: "The node has reached too few voters of the cluster directory or of a shard for one minute. Its log names the unreachable nodes."
 
       - alert: TernmqStoreStuck
-        expr: ternmq_store_oldest_request_seconds > 10
+        # A node that is cut off waits for shards that work, and has an alert of its own.
+        expr: ternmq_store_oldest_request_seconds > 10 unless ternmq_lease_remaining_seconds == 0
         for: 30s
         labels: {severity: critical}
         annotations:
