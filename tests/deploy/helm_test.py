@@ -40,7 +40,7 @@ MODULES = os.environ.get("TERNMQ_MANIFEST_MODULES", str(TOP / "build/manifest-mo
 TOKEN = {"tokenSecret": {"name": "ternmq-admin"}}
 USERS = {"passwordSecret": {"name": "mqtt-users"}}
 TLS = {"mqtts": {"enabled": True}, "wss": {"enabled": True}}
-ISSUER = {"enabled": True, "issuerRef": {"name": "nodes"}}
+ISSUER = {"enabled": True, "issuerRef": {"name": "nodes", "kind": "AWSPCAClusterIssuer", "group": "awspca.cert-manager.io"}}
 # What people install. Each is rendered and checked whole.
 SETS = {
     "default": {},
