@@ -284,6 +284,12 @@ class Sources(unittest.TestCase):
 
 @unittest.skipIf(yaml is None, "not installed: python3-yaml")
 class Rendered(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        """The cases run in one process, so that each set of values is rendered once."""
+        for values in SETS.values():
+            render(values)
+
     def test_each_use_meets_the_schemas_of_kubernetes(self):
         everything = [{"set": name, "manifest": one} for name, values in SETS.items() for one in manifests(values)]
         self.assertGreater(len(everything), 50)

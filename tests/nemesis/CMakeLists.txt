@@ -46,6 +46,7 @@ if(TARGET ternmq)
     tern_nemesis_test(lasting_large_packets --lasting large-packets --at follower ${one_round} --seed 1)
     set_tests_properties(nemesis.lasting_cut nemesis.lasting_large_packets PROPERTIES
       SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
+    set_tests_properties(nemesis.lasting_large_packets PROPERTIES LABELS "integration;long")
     tern_nemesis_test(every_fault --cluster 3 --haproxy --load 0.2 --rest 0.05 --set cluster.shards=4
       --fault everything --kills 100000 --seconds 100 --seed 1)
     set_tests_properties(nemesis.every_fault PROPERTIES LABELS "integration;slow;long" TIMEOUT 1200)

@@ -19,7 +19,7 @@ tern_test(store_workers LIBS cluster_sim_lib SOURCES workers_test.cc LABELS tsan
 # Each schedule is noticed without its repairs. A sanitizer would see nothing here that it does not see above.
 if(NOT TERN_SANITIZE)
   add_test(NAME cluster_sim.unrepaired COMMAND cluster_sim --unrepaired)
-  set_tests_properties(cluster_sim.unrepaired PROPERTIES LABELS "unit" TIMEOUT 300)
+  set_tests_properties(cluster_sim.unrepaired PROPERTIES LABELS "unit;long" TIMEOUT 300)
   add_test(NAME cluster_sim.brief COMMAND cluster_sim --brief --seeds 1 100)
   set_tests_properties(cluster_sim.brief PROPERTIES LABELS "unit" TIMEOUT 600)
   add_test(NAME cluster_sim.upgrading COMMAND cluster_sim --upgrading --brief --seeds 101 30)
