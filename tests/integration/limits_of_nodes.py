@@ -24,6 +24,7 @@ def fill_retained_store(test):
         with test.counts(DROPPED, 1, reason="quota"):
             test.assertEqual([retain(topic, payload) for topic in topics], [0x10] * capacity + [QUOTA_EXCEEDED])
         test.await_metric("ternmq_retained_messages", capacity)
+        test.broker.await_lines("the retained store is full; delete retained messages")
         test.assertLess(retain("1", payload), 0x80, "a replacement takes no room")
         free_room()
         wait_for(lambda: retain(topics[-1], payload) < 0x80, "room for another topic")
