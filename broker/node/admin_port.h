@@ -32,7 +32,7 @@ class AdminPort {
   // corrupted data directory still decides the exit code.
   void TryOpen();
   // Waits for the requests in progress.
-  void Close();
+  void Close() { server_.reset(); }
   // The tokens, JWT keys and certificates. Empty while the port is closed.
   [[nodiscard]] std::vector<WatchedFiles*> ListWatchedFiles();
   // Takes effect at the next reload of those files.
