@@ -2,7 +2,7 @@
 # The rest is only linked, so it stays unoptimised.
 tern_find_targets(libraries "storage/.*" "cluster/.*"
   "broker/(accounts|admission|auth|bridge|mqtt|net|routing|session|store.*|streams|tenancy.*)")
-list(REMOVE_ITEM libraries tern_raft_planted)
+list(REMOVE_ITEM libraries tern_raft_planted tern_table)  # The simulator has its own tables.
 list(APPEND libraries cluster_sim_lib mqtt_sim_lib disk_testing peer_testing)
 set(options -O2 -fno-pic ${TERN_SIMULATOR_PROFILE})
 foreach(library IN LISTS libraries)
