@@ -117,7 +117,8 @@ void Member::NotifyListener() {
   gauges_.down.Set(std::ranges::count_if(
       nodes, [](const auto& entry) { return !entry.second.Alive() && !entry.second.Gone(); }));
   const std::int64_t format = directory_.GetFormat().raw();
-  if (range_.is_first() && format != gauges_.formats.Value() && !nodes.empty())
+  if (range_.is_first() && format != gauges_.formats.Value() &&
+      directory_.GetFormat() > directory::kOldestWrittenFormat)
     log::Info("cluster format in use", {{"format", format}});
   gauges_.formats.Set(format);
   listener_.OnNodes();
