@@ -38,6 +38,15 @@ void AddSessionCounters(Metrics& metrics, const session::Counters& counters) {
         "Messages, or individual deliveries to a subscriber, that were dropped, by reason.",
         {{"reason", std::string(session::ToString(reason))}}, counters.dropped[i]);
   }
+  for (const auto& [reason, counter] :
+       {std::pair("session_ended", &counters.discarded_with_session),
+        std::pair("not_authorized", &counters.discarded_denied)}) {
+    metrics.AddCounter(
+        "ternmq_messages_discarded_total",
+        "Those of the dropped messages that were queued for a durable session that ended, or that "
+        "an access rule denied although MQTT 3 had to acknowledge them.",
+        {{"reason", reason}}, *counter);
+  }
   for (std::size_t i = 0; i < session::kUnorderedCauses.size(); ++i) {
     metrics.AddCounter(
         "ternmq_retained_unordered_total",

@@ -56,6 +56,9 @@ struct Counters {
   Counter payload_bytes_received;
   Counter payload_bytes_sent;
   std::array<Counter, kDropReasons> dropped;
+  // The drops for kSessionEnded and kNotAuthorized that lose an acknowledged message.
+  Counter discarded_with_session;
+  Counter discarded_denied;
   std::array<Counter, kUnorderedCauses.size()> unordered;
 
   // From the turn that read a PUBLISH of QoS > 0 to its PUBACK or PUBREC: with the answer of a

@@ -522,6 +522,7 @@ void Inbound::Refuse(const mqtt::Publish& publish, std::string_view topic, Reaso
   entry.reason = reason;
   if (version_ != mqtt::Version::k5) {
     // 3.1.1 has no words for a refusal: the message is acknowledged and dropped.
+    if (drop == DropReason::kNotAuthorized) sessions().counters().discarded_denied.Add();
     entry.reason = Reason::kSuccess;
     entry.matched = true;
     if (publish.qos == QoS::k2) kept().received.Insert(publish.packet_id);

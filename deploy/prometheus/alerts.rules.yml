@@ -87,7 +87,9 @@ groups:
 
       - alert: TernmqMessagesDiscarded
         # Some fleets intend these losses, so they have an alert of their own that can be changed or disabled.
-        expr: instance_reason:ternmq_messages_dropped:increase15m{reason=~"expired|session_ended|not_authorized|hook_dropped|hook_refused"} > 0
+        expr: |
+          instance_reason:ternmq_messages_discarded:increase15m > 0
+            or instance_reason:ternmq_messages_dropped:increase15m{reason=~"expired|hook_dropped|hook_refused"} > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is discarding messages: {{ $labels.reason }}"

@@ -182,7 +182,10 @@ BRIDGE_DROP = 'bridge="b",direction="out",reason="refused"'
 LOSS_CASES = {
     "TernmqMessagesDropped": make_node_loss_cases(DROPPED, 'reason="queue_full"', 'instance="a",reason="queue_full"')
     + [([("a", DROPPED, 'reason="expired"', "0+900x30")], None)],
-    "TernmqMessagesDiscarded": [([("a", DROPPED, 'reason="expired"', "_x25 1x5")], 'instance="a",reason="expired"')],
+    "TernmqMessagesDiscarded": [([("a", DROPPED, 'reason="expired"', "_x25 1x5")], 'instance="a",reason="expired"'),
+                                ([("a", DROPPED, 'reason="session_ended"', "0+900x30")], None),
+                                ([("a", "ternmq_messages_discarded_total", 'reason="session_ended"', "0x24 1x5")],
+                                 'instance="a",reason="session_ended"')],
     "TernmqBridgeDropping": make_node_loss_cases("ternmq_bridge_dropped_total", BRIDGE_DROP, BRIDGE_DROP)
     + [([("a", "ternmq_bridge_dropped_total", 'reason="loop"', "0+900x30")], None)],
     "TernmqConsumerLosing": make_consumer_loss_cases("ternmq_consumer_lost_total"),

@@ -75,6 +75,23 @@ class Queues(LimitTest):
             shown = json.loads(self.broker.get(f"/api/v1/{route}/{client.client_id}")[1])
             self.assertEqual(int(shown["dropped"]), dropped)
 
+    def test_only_drops_that_break_an_acknowledgement_count_as_discarded(self):
+        discarded = "ternmq_messages_discarded_total"
+        self.start({"mqtt.max_inflight": 1})
+        for expiry_s, drops, losses in ((0, 2, 0), (60, 3, 3)):
+            client = self.client(props={"session_expiry_interval": expiry_s})
+            client.subscribe("t", qos=1)
+            with self.counts(discarded, losses, reason="session_ended"), self.counts(DROPPED, drops, reason="session_ended"):
+                for _ in range(3):
+                    client.publish("t", b"x", qos=1)
+                acknowledged = 0
+                while acknowledged < 3:
+                    acknowledged += client.read().type == PUBACK
+                self.client(client_id=client.client_id)
+        with self.counts(discarded, 1, reason="not_authorized"), self.counts(DROPPED, 2, reason="not_authorized"):
+            for version in (5, 4):
+                self.client(version=version).publish_acked("$SYS/x", "x")
+
     def test_other_limits_are_logged(self):
         self.start({"mqtt.max_subscriptions": 1, "mqtt.retain_max_messages": 1})
         for expiry_s in (0, 60):

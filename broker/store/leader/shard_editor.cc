@@ -24,6 +24,7 @@ void ShardEditor::DropGroupMessages(std::string_view client_id) {
   for (const QueuedMessage& queued : record->queue.messages()) {
     if (!queued.grouped || queued.received) continue;
     context_.counters.Drop(session::DropReason::kSessionEnded);
+    context_.counters.discarded_with_session.Add();
     entry.items.push_back({record->id, queued.sequence, AcknowledgeEntry::What::kFinished});
     if (entry.items.size() < kMessagesPerEntry) continue;
     proposals_.Add(std::exchange(entry, {}), OtherProposal{});

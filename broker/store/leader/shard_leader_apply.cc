@@ -48,6 +48,7 @@ void ShardLeader::CountDrops(const Applied& applied) {
   using session::DropReason;
   context_.counters.Drop(DropReason::kQueueFull, applied.queue_full);
   context_.counters.Drop(DropReason::kSessionEnded, applied.session_ended);
+  context_.counters.discarded_with_session.Add(applied.session_ended);
   if (applied.expired != 0) context_.counters.Drop(DropReason::kExpired, applied.expired);
   for (const Applied::Overflow& overflow : applied.overflows) {
     LedSession* const session = owners_.Find(overflow.session);

@@ -9,7 +9,7 @@ groups:
         expr: sum by (job, namespace, service, instance) (rate(ternmq_messages_sent_total[5m]))
       - record: instance_reason:ternmq_messages_dropped:rate5m
         expr: sum by (job, namespace, service, instance, reason) (rate(ternmq_messages_dropped_total[5m]))
-      # increase() alone misses drops before a counter's first sample. The next two rules take the first of these that is above 0:
+      # increase() alone misses drops before a counter's first sample. The next three rules take the first of these that is above 0:
       # the total of a node that has just started; the growth since an earlier sample, or the total if there is none; increase().
       - record: instance_reason:ternmq_messages_dropped:increase15m
         expr: |
@@ -19,6 +19,14 @@ groups:
                 - (last_over_time(ternmq_messages_dropped_total[1h] offset 15m) <= ternmq_messages_dropped_total)
                 or ternmq_messages_dropped_total) > 0
               or increase(ternmq_messages_dropped_total[15m]))
+      - record: instance_reason:ternmq_messages_discarded:increase15m
+        expr: |
+          sum by (job, namespace, service, instance, reason) (
+            (ternmq_messages_discarded_total > 0 and on (job, namespace, service, instance) time() - process_start_time_seconds < 900)
+              or (ternmq_messages_discarded_total
+                - (last_over_time(ternmq_messages_discarded_total[1h] offset 15m) <= ternmq_messages_discarded_total)
+                or ternmq_messages_discarded_total) > 0
+              or increase(ternmq_messages_discarded_total[15m]))
       - record: instance_bridge_direction_reason:ternmq_bridge_dropped:increase15m
         expr: |
           sum by (job, namespace, service, instance, bridge, direction, reason) (
