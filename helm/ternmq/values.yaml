@@ -6,7 +6,7 @@
 replicaCount: 1
 
 # A Job runs before every upgrade and rollback. If replicaCount is lower than before, it removes the last nodes from the
-# cluster before their pods are deleted, which requires admin.tokenSecret.
+# cluster before their pods are deleted, which requires admin.tokenSecret. It also holds back a rolling update while a node is missing.
 scaleDown:
   # false: run `ternctl cluster leave` yourself before you lower replicaCount.
   enabled: true

@@ -70,6 +70,7 @@ INCONSISTENT = [
     ({"admin": {**TOKEN, "tls": {"certManager": {"enabled": True}}}}, "admin.tls.certManager needs issuerRef.name"),
     ({"config": {"admin": {"tls": {"cert": "a"}}}}, "config.admin.tls.cert: cannot be set"),
     ({"commonLabels": {"app.kubernetes.io/name": "a"}}, "commonLabels.app.kubernetes.io/name: cannot be set"),
+    ({"admin": TOKEN, "rebalance": {"enabled": True}, "service": {"sessionAffinity": "ClientIP"}}, "back to the same pod"),
     ({"extraVolumes": [{"name": "data"}]}, "extraVolumes: the chart uses the name data"),
     ({"updateStrategy": {"type": "OnDelete", "rollingUpdate": {"partition": 1}}}, "updateStrategy.rollingUpdate needs"),
 ]

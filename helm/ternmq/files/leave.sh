@@ -1,8 +1,10 @@
 # shellcheck shell=bash
 # Removes the nodes from the cluster whose pods the StatefulSet is about to delete: those from ordinal REPLICAS on.
 # It runs before every upgrade, and learns from the cluster whether there are any. If it fails, the upgrade does not start.
+# It then holds back a rolling update while a node is missing: Kubernetes stops the last pod whatever the state of the others.
 #
-# Environment: STATEFULSET, REPLICAS, ADMIN_PORT, TIMEOUT_SECONDS, TOKEN_FILE (optional), and ternctl's TLS variables.
+# Environment: STATEFULSET, REPLICAS, ADMIN_PORT, TIMEOUT_SECONDS, TOKEN_FILE (optional), ternctl's TLS variables,
+# and for a rolling update ROLLOUT and INSTALLED_ROLLOUT, which differ if it will restart pods.
 set -euo pipefail
 
 headless=$STATEFULSET-headless
@@ -34,16 +36,17 @@ fetch_members() {
 }
 
 # Sets `surplus` (nodes that must go), `unasked` (those that are not leaving yet), `down` (those of the latter that are down),
-# and `healthy` (the number of remaining nodes that serve).
+# `healthy` (the number of remaining nodes that serve), and `states` (by ordinal).
 classify_members() {
   local entries entry ordinal known=0
-  surplus=() unasked=() down='' healthy=0
+  surplus=() unasked=() down='' healthy=0 states=()
   IFS='{' read -r -a entries <<<"${members//[[:space:]]/}"
   for entry in "${entries[@]}"; do
     [[ $entry =~ \"name\":\"$STATEFULSET-([0-9]+)\" ]] || continue
     ordinal=${BASH_REMATCH[1]}
     known=$((known + 1))
     [[ ! $entry =~ \"state\":\"(left|replaced)\" ]] || continue
+    if [[ $entry =~ \"state\":\"([a-z]+)\" ]]; then states[ordinal]=${BASH_REMATCH[1]}; fi
     if ((ordinal >= REPLICAS)); then
       surplus+=("$STATEFULSET-$ordinal")
       [[ $entry != *'"duty":"leaving"'* ]] || continue
@@ -86,6 +89,37 @@ request_leaves() {
   done
 }
 
+# Sets `problem` if a node is down or catching up. The last node is exempt, because its pod is replaced first.
+find_missing_node() {
+  local node
+  problem=
+  for node in "${!states[@]}"; do
+    ((node < REPLICAS - 1)) || continue
+    endpoint=$STATEFULSET-$node.$headless:$ADMIN_PORT
+    if [[ ${states[node]} != up ]]; then
+      problem="$STATEFULSET-$node is ${states[node]}"
+    elif [[ $(run_ternctl health | head -n 1) == *"catching up"* ]]; then
+      problem="$STATEFULSET-$node is catching up"
+    fi
+  done
+}
+
+# A cluster in which no node is ready has nothing to lose, and the upgrade may be its repair.
+await_all_nodes() {
+  # Less than Helm's default timeout, so that Helm shows the advice.
+  local end=$((SECONDS + (TIMEOUT_SECONDS < 180 ? TIMEOUT_SECONDS : 180)))
+  while fetch_members && classify_members && find_missing_node && [[ $problem ]]; do
+    if ((SECONDS >= end)); then
+      echo "cannot start a rolling update: $problem, so stopping another pod could stop the cluster. Upgrade again when it is ready." \
+        "If this upgrade is its repair, upgrade with updateStrategy.type=OnDelete, and delete that pod first" >&2
+      exit 1
+    fi
+    [[ $problem == "$reported" ]] || echo "waiting: $problem"
+    reported=$problem
+    sleep 2
+  done
+}
+
 last_answer=
 reported=
 while true; do
@@ -94,6 +128,7 @@ while true; do
     classify_members
     if ((${#surplus[@]} == 0)); then
       echo "the cluster has no nodes beyond the first $REPLICAS"
+      [[ ${ROLLOUT-} == "${INSTALLED_ROLLOUT-}" ]] || await_all_nodes
       exit 0
     fi
     ((REPLICAS > 1)) || fail "a cluster cannot become a standalone node; keep at least 2, or migrate to a new release"

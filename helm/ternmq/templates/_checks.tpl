@@ -186,6 +186,9 @@
 {{- if and $strategy.rollingUpdate (eq (toString $strategy.type) "OnDelete") -}}
 {{- fail "updateStrategy.rollingUpdate needs updateStrategy.type RollingUpdate" -}}
 {{- end -}}
+{{- if and (.Values.rebalance).enabled (eq (toString .Values.service.sessionAffinity) "ClientIP") -}}
+{{- fail "rebalance.enabled cannot work with service.sessionAffinity ClientIP, which sends clients back to the same pod" -}}
+{{- end -}}
 {{- end -}}
 
 {{- /* The bytes of a size such as 1.5Gi, 2 GB or 1e9. Dot: the size. */ -}}

@@ -246,6 +246,14 @@ exec:
 {{- toYaml $settings | sha256sum -}}
 {{- end -}}
 
+{{- /* Changes whenever an upgrade makes Kubernetes restart pods. Empty if it never does. */ -}}
+{{- define "ternmq.rollout" -}}
+{{- $strategy := .Values.updateStrategy | default dict -}}
+{{- if ne (toString $strategy.type) "OnDelete" -}}
+{{- include "ternmq.revision" . }}-{{ int ($strategy.rollingUpdate).partition -}}
+{{- end -}}
+{{- end -}}
+
 {{- /* Identifies the pod template, and so changes exactly when the pods restart. */ -}}
 {{- define "ternmq.revision" -}}
 {{- include "ternmq.podTemplate" (list . "none") | fromYaml | toJson | sha256sum | trunc 10 -}}
