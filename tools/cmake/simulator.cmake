@@ -5,6 +5,7 @@ tern_find_targets(libraries "storage/.*" "cluster/.*"
 list(REMOVE_ITEM libraries tern_raft_planted tern_table)  # The simulator has its own tables.
 list(APPEND libraries cluster_sim_lib mqtt_sim_lib disk_testing peer_testing)
 set(options -O2 -fno-pic ${TERN_SIMULATOR_PROFILE})
+target_link_options(cluster_sim PRIVATE $<TARGET_OBJECTS:mqtt_sim_lib>)  # It replaces the poller.
 foreach(library IN LISTS libraries)
   target_compile_options(${library} PRIVATE ${options})
   # Of an inline function that several objects define, the linker keeps the first.
