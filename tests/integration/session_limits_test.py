@@ -86,7 +86,7 @@ class Queues(LimitTest):
                     client.publish("t", b"x", qos=1)
                 acknowledged = 0
                 while acknowledged < 3:
-                    acknowledged += client.read().type == PUBACK
+                    acknowledged += client.receive().kind == PUBACK
                 self.client(client_id=client.client_id)
         with self.counts(discarded, 1, reason="not_authorized"), self.counts(DROPPED, 2, reason="not_authorized"):
             for version in (5, 4):
