@@ -76,7 +76,15 @@ struct Engine::Parts {
   [[nodiscard]] bool HasGarbage(std::uint64_t percent);
   Status DeleteBlockFiles();
   Status CompactDeletedBlocks();
-  void EstimateCompactionBytes();
+  // Updates compaction_bytes. Returns what a compaction of level 0 needs.
+  std::uint64_t EstimateCompactionBytes();
+  void CompactDeletions();
+  // For up to 3 s.
+  void AwaitCompactions();
+  // Fails if more rows of a snapshot could leave too little space to compact them away again.
+  Status MakeRoomForImport();
+  // Deletes generations that no start can use again, and frees most of their space at once.
+  Status DropGenerations(ShardId shard, std::uint32_t first, std::uint32_t end);
 
   Options options;
   std::shared_ptr<rocksdb::Cache> cache;

@@ -112,17 +112,6 @@ std::uint64_t GetProperty(rocksdb::DB& db, const std::string& name) {
   return value;
 }
 
-// Backpressure, for up to 3 s: blocks must reach the last level as fast as they are trimmed.
-void AwaitCompactions(rocksdb::DB& db) {
-  for (int i = 0; i < 300; ++i) {
-    if (GetProperty(db, rocksdb::DB::Properties::kCompactionPending) == 0 &&
-        GetProperty(db, rocksdb::DB::Properties::kNumRunningCompactions) == 0) {
-      return;
-    }
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  }
-}
-
 // The files of the last level that has any, or of level 1, which hold one partition's blocks alone.
 std::vector<rocksdb::LiveFileMetaData> ListLastBlockFiles(rocksdb::DB& db) {
   std::vector<rocksdb::LiveFileMetaData> files;
@@ -212,8 +201,19 @@ Status Engine::Parts::CompactDeletedBlocks() {
   return {};
 }
 
+void Engine::Parts::AwaitCompactions() {
+  for (int i = 0; i < 300; ++i) {
+    if (GetProperty(*db, rocksdb::DB::Properties::kCompactionPending) == 0 &&
+        GetProperty(*db, rocksdb::DB::Properties::kNumRunningCompactions) == 0) {
+      return;
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+}
+
 void Engine::Parts::ReclaimBlocks() {
-  if (HasGarbage(kGarbagePercentToWait)) AwaitCompactions(*db);
+  // Backpressure: blocks must reach the last level as fast as they are trimmed.
+  if (HasGarbage(kGarbagePercentToWait)) AwaitCompactions();
   Status status = DeleteBlockFiles();
   if (status.ok() && HasGarbage(kGarbagePercentToCompact)) status = CompactDeletedBlocks();
   if (!status.ok()) {

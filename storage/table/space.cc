@@ -1,5 +1,6 @@
 // Keeps compaction within the disk, and frees the space of deleted rows when the disk is full
 // (../README.md).
+#include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 
@@ -48,7 +49,7 @@ void FitFilesToDisk(const Options& options, rocksdb::Options& rocks) {
   rocks.listeners.push_back(std::make_shared<CompactionRetrier>());
 }
 
-void Engine::Parts::EstimateCompactionBytes() {
+std::uint64_t Engine::Parts::EstimateCompactionBytes() {
   std::vector<rocksdb::LiveFileMetaData> files;
   db->GetLiveFilesMetaData(&files);
   std::uint64_t all_bytes = 0;
@@ -58,6 +59,7 @@ void Engine::Parts::EstimateCompactionBytes() {
     if (file.level <= 1) top_bytes += file.size;
   }
   compaction_bytes = std::clamp(compaction_bytes_max, top_bytes, all_bytes);
+  return top_bytes;
 }
 
 Engine::CompactionSpace Engine::GetCompactionSpace() const {
@@ -65,26 +67,58 @@ Engine::CompactionSpace Engine::GetCompactionSpace() const {
 }
 
 void Engine::CompactDeletions() {
-  const std::unique_lock lock(parts_->compaction_mutex, std::try_to_lock);
+  parts_->CompactDeletions();
+}
+
+void Engine::Parts::CompactDeletions() {
+  const std::unique_lock lock(compaction_mutex, std::try_to_lock);
   if (!lock) return;
-  rocksdb::DB& db = *parts_->db;
   std::vector<rocksdb::LiveFileMetaData> files;
-  db.GetLiveFilesMetaData(&files);
+  db->GetLiveFilesMetaData(&files);
   int last_level = 0;
   for (const auto& file : files) last_level = std::max(last_level, file.level);
   rocksdb::Status status;
   // RocksDB ignores suggestions for the last level that has files.
-  if (last_level == 0) status = db.CompactRange({}, nullptr, nullptr);
+  if (last_level == 0) status = db->CompactRange({}, nullptr, nullptr);
   for (const auto& file : files) {
     // Both counts are 0 until RocksDB has loaded them.
     const bool may_delete = file.num_deletions != 0 || file.num_entries == 0;
-    if (!may_delete || file.level == last_level || !status.ok()) continue;
+    // Level 0 moves down in any case, because its compaction needs the most space.
+    if ((!may_delete && file.level != 0) || file.level == last_level || !status.ok()) continue;
     const rocksdb::Slice key(file.smallestkey);
-    status = db.SuggestCompactRange(db.DefaultColumnFamily(), &key, &key);
+    status = db->SuggestCompactRange(db->DefaultColumnFamily(), &key, &key);
   }
   if (!status.ok() && !status.IsNoSpace())
     log::Warn("cannot compact the tables", {{"error", status.ToString()}});
-  parts_->EstimateCompactionBytes();
+  EstimateCompactionBytes();
+}
+
+Status Engine::Parts::MakeRoomForImport() {
+  const auto check = [this] {
+    std::uint64_t unflushed = 0;
+    db->GetIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &unflushed);
+    const std::uint64_t top_bytes = EstimateCompactionBytes();
+    return HasRoom(2 * unflushed + top_bytes + compaction_bytes / 4);
+  };
+  if (check().ok()) return {};
+  if (Status status = FlushNow(); !status.ok()) return status;
+  CompactDeletions();
+  AwaitCompactions();
+  return check();
+}
+
+// Deleting files can uncover older rows, so the range deletion comes last. If it is lost, the next
+// import or start repeats it.
+Status Engine::Parts::DropGenerations(ShardId shard, std::uint32_t first, std::uint32_t end) {
+  const std::string from = RowPrefix(shard, first);
+  const std::string before = RowPrefix(shard, end);
+  const rocksdb::Range range(from, before);
+  rocksdb::DeleteFilesInRange(db.get(), db->DefaultColumnFamily(), &range.start, &range.limit,
+                              /*include_end=*/false)
+      .PermitUncheckedError();
+  rocksdb::WriteBatch batch;
+  batch.DeleteRange(from, before);
+  return Write(batch);
 }
 
 }  // namespace tern::table

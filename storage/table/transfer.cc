@@ -13,6 +13,7 @@ namespace {
 
 // Where a row's own key begins: RowPrefix() without the table, which travels with it.
 constexpr std::size_t kCommonBytes = kRowPrefixBytes - 1;
+constexpr std::uint64_t kImportCheckBytes = 1U << 20U;
 
 std::string_view ToText(const rocksdb::Slice& slice) {
   return {slice.data(), slice.size()};
@@ -85,6 +86,7 @@ struct Import::Parts {
   std::uint32_t old_generation = 0;
   std::uint32_t generation = 0;
   std::uint64_t next_chunk = 0;
+  std::uint64_t unchecked_bytes = 0;
   bool whole = false;
   bool switched = false;
 };
@@ -95,10 +97,9 @@ Status Engine::NewImport(ShardId shard, std::unique_ptr<Import>& import) {
   parts->old_generation = parts_->GenerationOf(shard);
   parts->generation = parts->old_generation + 1;
   // What an import left that did not finish.
-  rocksdb::WriteBatch batch;
-  const std::string begin = RowPrefix(shard, parts->generation);
-  batch.DeleteRange(begin, AfterPrefix(begin));
-  if (Status status = parts_->Write(batch); !status.ok()) return status;
+  if (Status status = parts_->DropGenerations(shard, parts->generation, parts->generation + 1);
+      !status.ok())
+    return status;
   import = std::unique_ptr<Import>(new Import(std::move(parts)));
   return {};
 }
@@ -107,11 +108,9 @@ Import::Import(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 
 Import::~Import() {
   if (parts_->switched || parts_->next_chunk == 0) return;
-  rocksdb::WriteBatch batch;
-  const std::string begin = RowPrefix(parts_->shard, parts_->generation);
-  batch.DeleteRange(begin, AfterPrefix(begin));
   // If that fails the next import or the next start does it.
-  static_cast<void>(parts_->engine.Write(batch));
+  static_cast<void>(
+      parts_->engine.DropGenerations(parts_->shard, parts_->generation, parts_->generation + 1));
 }
 
 Status Import::Add(std::span<const std::uint8_t> chunk) {
@@ -125,6 +124,12 @@ Status Import::Add(std::span<const std::uint8_t> chunk) {
     batch.Put(common + std::string(row->key), rocksdb::Slice(row->value.data(), row->value.size()));
   }
   if (!reader.ok()) return NotNext("ends within a row");
+  // A small snapshot always passes: it may bring the deletions that free the disk.
+  parts_->unchecked_bytes += chunk.size();
+  if (parts_->unchecked_bytes >= kImportCheckBytes) {
+    parts_->unchecked_bytes = 0;
+    if (Status status = parts_->engine.MakeRoomForImport(); !status.ok()) return status;
+  }
   if (Status status = parts_->engine.Write(batch); !status.ok()) return status;
   parts_->whole = reader.last();
   ++parts_->next_chunk;
@@ -138,7 +143,14 @@ bool Import::Whole() const {
 Status Import::Finish(const ShardState& state) {
   if (!parts_->whole) return NotNext("is missing: the final chunk has not arrived");
   Engine::Parts& engine = parts_->engine;
-  if (parts_->switched) return engine.FlushNow();
+  const auto flush_and_free = [&] {
+    Status status = engine.FlushNow();
+    // Until the switch is durable, a crash returns to the old rows.
+    if (status.ok())
+      static_cast<void>(engine.DropGenerations(parts_->shard, 0, parts_->generation));
+    return status;
+  };
+  if (parts_->switched) return flush_and_free();
   TERN_CHECK(engine.GenerationOf(parts_->shard) == parts_->old_generation,
              "one import of a shard at a time");
   const KnownShard known{parts_->generation, state};
@@ -151,7 +163,7 @@ Status Import::Finish(const ShardState& state) {
     engine.shards[parts_->shard] = known;
   }
   parts_->switched = true;
-  return engine.FlushNow();
+  return flush_and_free();
 }
 
 }  // namespace tern::table

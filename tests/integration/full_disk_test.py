@@ -184,6 +184,38 @@ class FreeingSpaceTest(OwnBrokerTest):
             reader.ack(PUBACK, reader.expect_publish(self.PAYLOAD, topic=topic).packet_id)
         self.await_space()
 
+    def return_after_writes(self, shards):
+        """Restarts the last node, whose disk has no room for both its old data and the new. Returns the sessions."""
+        cluster = Cluster(3, {**self.SETTINGS, "cluster.shards": shards, "storage.checkpoint_interval": "1s"})
+        for node in cluster:
+            node.data_dir = os.path.join(Device(self, "256m").path, "data")
+        self.nodes = self.enterContext(cluster)
+        readers = [f"reader{number}" for number in range(32)]
+        for reader in readers:
+            self.subscribe_and_leave(reader, reader)
+        client = self.connect()
+        for number in range(22 * len(readers)):
+            if number == 17 * len(readers):
+                self.nodes[2].stop()
+            wait_for(lambda: client.publish_acked(readers[number % len(readers)], self.PAYLOAD).reason == 0, "room", 60)
+        self.nodes[2].start_again()
+        return readers
+
+    def test_snapshots_free_what_they_replace(self):
+        self.return_after_writes(shards=8)
+        self.nodes[2].await_ready(120)
+        self.assertGreater(self.nodes[2].metric("ternmq_snapshot_bytes_total", direction="in"), 100 * MIB)
+        self.await_space()
+
+    def test_a_snapshot_that_cannot_fit_is_listed_until_data_is_deleted(self):
+        readers = self.return_after_writes(shards=1)
+        self.nodes[2].await_lines("discarded an incoming snapshot", deadline_s=60)
+        await_problems(self.nodes[0], {("under_replicated", self.nodes[2].settings["node.name"])})
+        for reader in readers:
+            self.ternctl(f"sessions delete {reader}")
+        self.nodes[2].await_ready(120)
+        self.await_space()
+
     def test_a_session_is_deleted_after_a_crash(self):
         self.start_node()
         self.subscribe_and_leave("reader")
