@@ -87,6 +87,9 @@ void AddTransfers(Metrics& metrics, const snapshot::Transfers& transfers) {
   metrics.AddCounter("ternmq_snapshots_resumed_total",
                      "Incoming snapshot transfers resumed after a broken connection.", {},
                      transfers.received().resumed);
+  metrics.AddCounter("ternmq_snapshots_discarded_total",
+                     "Incoming snapshots that could not be stored, usually for lack of disk space.",
+                     {}, transfers.received().unstored);
   metrics.AddCounter("ternmq_snapshots_failed_total",
                      "Outgoing snapshot transfers that were aborted or rejected; they are retried.",
                      {}, transfers.sent().failed);

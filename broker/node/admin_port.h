@@ -41,6 +41,9 @@ class AdminPort {
   [[nodiscard]] std::uint64_t CountFailedReloads() const {
     return token_file_.failures() + jwt_files_.failures();
   }
+  [[nodiscard]] bool HasRefusedFiles() const {
+    return token_file_.is_refused() || jwt_files_.is_refused();
+  }
   // Requires Open(). This object must outlive the readers of `metrics`.
   void RegisterMetrics(admin::Metrics& metrics) const;
 

@@ -35,6 +35,7 @@ class Configuration final : public admin::ConfigSource {
   // The same, if the watched file has changed.
   void Poll(Node& node);
   [[nodiscard]] std::uint64_t failed_reloads() const { return file_.failures(); }
+  [[nodiscard]] bool is_refused() const { return file_.is_refused(); }
 
   [[nodiscard]] std::optional<Reloaded> AskForReload(std::chrono::milliseconds patience) override;
   [[nodiscard]] std::vector<config::Effective> Effective() const override;

@@ -354,6 +354,9 @@ void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
     facts.has_lease = peers_->lease()->Good();
     facts.reachable = quorum->GetStatus().reachable;
     facts.broken_links = quorum->ListBrokenLinks();
+    if (serving_ && facts.has_lease) facts.catch_up = peers_->CheckCatchUp().reason;
+    for (const auto& loop : store_.all())
+      facts.discarded_snapshots += loop->cluster()->transfers().received().unstored.Value();
   }
   facts.expiring = expiry_watch_.ListExpiring();
   for (const auto& [address, layer] : ListTlsLayers()) {
@@ -361,7 +364,9 @@ void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
   }
   facts.is_auth_breaker_open =
       authority_.http() != nullptr && authority_.http()->counters().open.Value() != 0;
-  facts.failed_reloads = CountFailedReloads();
+  facts.has_refused_files = access_files_.is_refused() || ban_file_.is_refused() ||
+                            admin_->HasRefusedFiles() ||
+                            (configuration_ != nullptr && configuration_->is_refused());
   facts.hooks = admin::DescribeHooks(settings_.hooks, hooks_);
   facts.unapplied_definitions = file_definitions_->ListProblems();
   facts.stream_excess = definitions_->ExplainDiskExcess();

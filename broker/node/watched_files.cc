@@ -9,8 +9,9 @@ namespace tern::node {
 bool WatchedFiles::Poll(Clock::time_point now) {
   if (now < next_check_ || watch_.paths().empty()) return false;
   next_check_ = now + std::chrono::seconds(1);
-  const bool is_due = watch_.Changed(truncated_seconds_) ||
-                      (is_refused_ && !watch_.is_changing() && ++refused_seconds_ >= kRetrySeconds);
+  const bool is_due =
+      watch_.Changed(truncated_seconds_) ||
+      (is_refused() && !watch_.is_changing() && ++refused_seconds_ >= kRetrySeconds);
   // A second read of a pipe blocks, or finds it empty.
   const auto is_pipe = [](const std::string& path) {
     std::error_code ignored;
@@ -26,9 +27,9 @@ void WatchedFiles::Reload(std::vector<std::string>& problems) {
   watch_.Remember();
   const std::size_t before = problems.size();
   load_(problems);
-  is_refused_ = problems.size() > before;
+  is_refused_.Set(problems.size() > before ? 1 : 0);
   refused_seconds_ = 0;
-  if (is_refused_) failures_.Add();
+  if (is_refused()) failures_.Add();
 }
 
 tls::FileWatch WatchPaths(std::vector<std::string> paths) {

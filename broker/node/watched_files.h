@@ -20,7 +20,7 @@ class WatchedFiles {
   using Load = std::function<void(std::vector<std::string>& problems)>;
 
   // The cause of a refusal may lie outside the files, such as a lack of descriptors. The retries
-  // also keep the problem listed and its alert firing.
+  // also keep the alert firing.
   static constexpr int kRetrySeconds = 30;
   // Half of a password or ACL file is valid too, so a writer that truncates gets this long.
   static constexpr int kTruncatedSeconds = 10;
@@ -36,13 +36,14 @@ class WatchedFiles {
 
   // Any thread.
   [[nodiscard]] std::uint64_t failures() const { return failures_.Value(); }
+  [[nodiscard]] bool is_refused() const { return is_refused_.Value() != 0; }
 
  private:
   const Load load_;
   const int truncated_seconds_;
   tls::FileWatch watch_;
   Clock::time_point next_check_;
-  bool is_refused_ = false;
+  Gauge is_refused_;
   int refused_seconds_ = 0;
   Counter failures_;
 };

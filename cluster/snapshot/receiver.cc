@@ -131,6 +131,7 @@ bool Receiver::Advance(Transfer& transfer) {
     log::Warn(
         "discarded an incoming snapshot",
         {{"group", transfer.group.raw()}, {"node", transfer.node}, {"error", status->sentence()}});
+    counters_.unstored.Add();
     Refuse(transfer);
     return Discard(transfer);
   }

@@ -33,10 +33,11 @@ namespace tern::snapshot {
 
 struct ReceiverCounters {
   Gauge under_way;
-  Counter taken;    // whole states handed to the host
-  Counter refused;  // offers, and transfers that ended before they were whole
-  Counter resumed;  // transfers that went on after a broken lane
-  Counter bytes;    // of chunks
+  Counter taken;     // whole states handed to the host
+  Counter refused;   // offers, and transfers that ended before they were whole
+  Counter unstored;  // those of them that the tables did not take
+  Counter resumed;   // transfers that went on after a broken lane
+  Counter bytes;     // of chunks
 };
 
 class Receiver {

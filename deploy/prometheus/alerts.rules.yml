@@ -64,7 +64,7 @@ groups:
 
       - alert: TernmqShardsUnderReplicated
         # Longer than cluster.replace_after and the repair that follows.
-        expr: ternmq_under_replicated_shards > 0
+        expr: ternmq_under_replicated_shards > 0 or increase(ternmq_snapshots_discarded_total[10m]) > 0
         for: 20m
         labels: {severity: warning}
         annotations:

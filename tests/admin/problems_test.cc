@@ -77,13 +77,21 @@ TEST_F(NodeProblems, AGrowingCounterIsListedForAMinute) {
   EXPECT_THAT(check_after(0), IsEmpty());
   drop.set_reason("refused");
   facts_.drops["slow_subscriber"] = 1;
-  facts_.failed_reloads = 1;
-  EXPECT_THAT(check_after(5), ElementsAre("warning messages_dropped a", "warning reload_refused a",
-                                          "warning bridge_dropping connected"));
+  facts_.discarded_snapshots = 1;
+  EXPECT_THAT(check_after(5),
+              ElementsAre("warning messages_dropped a", "warning under_replicated a",
+                          "warning bridge_dropping connected"));
   drop.set_count(2);
   EXPECT_EQ(check_after(CounterProblems::kListedSeconds - 1).size(), 3U);
   EXPECT_THAT(check_after(1), ElementsAre("warning bridge_dropping connected"));
   EXPECT_THAT(check_after(CounterProblems::kListedSeconds), IsEmpty());
+}
+
+TEST_F(NodeProblems, RefusedFilesAreListedUntilTheyLoad) {
+  facts_.has_refused_files = true;
+  EXPECT_THAT(Find(), ElementsAre("warning reload_refused a"));
+  facts_.has_refused_files = false;
+  EXPECT_THAT(Find(), IsEmpty());
 }
 
 TEST_F(NodeProblems, AnOpenBreakerAndADifferingBridge) {

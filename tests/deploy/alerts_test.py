@@ -180,6 +180,8 @@ DROPPED = "ternmq_messages_dropped_total"
 BRIDGE_DROP = 'bridge="b",direction="out",reason="refused"'
 # Like VANISHED_CASES, but after 30 minutes.
 LOSS_CASES = {
+    "TernmqShardsUnderReplicated": [([("a", "ternmq_snapshots_discarded_total", "", "0+5x30")], 'instance="a"'),
+                                    ([("a", "ternmq_snapshots_discarded_total", "", "0x8 5x21")], None)],
     "TernmqMessagesDropped": make_node_loss_cases(DROPPED, 'reason="queue_full"', 'instance="a",reason="queue_full"')
     + [([("a", DROPPED, 'reason="expired"', "0+900x30")], None)],
     "TernmqMessagesDiscarded": [([("a", DROPPED, 'reason="expired"', "_x25 1x5")], 'instance="a",reason="expired"'),

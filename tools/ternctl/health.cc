@@ -27,7 +27,7 @@ Check Judge(std::string name, long status, const std::string& body) {
             explains ? json.value("message", "") : DescribeForeignResponse(status)};
   }
   const bool ok = word->get<bool>() && status == 200;
-  return {std::move(name), ok, ok ? "" : json.value("reason", "no reason given")};
+  return {std::move(name), ok, json.value("reason", ok ? "" : "no reason given")};
 }
 
 Check Ask(HttpClient& client, Endpoint& endpoint, const char* path, std::string name) {

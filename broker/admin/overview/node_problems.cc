@@ -37,6 +37,11 @@ void CheckResources(const NodeFacts& facts, v1::NodeFindings& findings) {
     *findings.add_items() =
         MakeProblem(problem::kStreamsExceedDisk, facts.node, facts.stream_excess, facts.node);
   }
+  if (facts.has_refused_files) {
+    add(problem::kReloadRefused,
+        " refused new access or configuration files, and keeps the previous ones; its log says "
+        "why");
+  }
   if (facts.is_auth_breaker_open) {
     add(problem::kAuthUnavailable,
         " cannot reach auth.http.url, and refuses the logins that need it");
@@ -175,12 +180,13 @@ void CounterProblems::Check(const NodeFacts& facts, v1::NodeFindings& findings) 
         MakeProblem(problem::kMessagesDropped, facts.node,
                     "node " + facts.node + " drops messages at a limit: " + reasons, facts.node);
   }
-  if (has_grown("reloads", facts.failed_reloads)) {
-    *findings.add_items() = MakeProblem(problem::kReloadRefused, facts.node,
-                                        "node " + facts.node +
-                                            " refused new access or configuration files, and keeps "
-                                            "the previous ones; its log says why",
-                                        facts.node);
+  const bool discards = has_grown("snapshots", facts.discarded_snapshots);
+  if (discards || !facts.catch_up.empty()) {
+    const std::string cause =
+        discards ? "it could not store a snapshot in the last minute; its log says why"
+                 : facts.catch_up;
+    *findings.add_items() = MakeProblem(problem::kReplicasBehind, facts.node,
+                                        "node " + facts.node + " is behind: " + cause, facts.node);
   }
   for (const v1::Bridge& bridge : facts.bridges) {
     reasons.clear();

@@ -57,7 +57,9 @@ struct NodeFacts {
   std::map<std::string, std::string> unapplied_definitions;  // why, by stream or queue
   // These count from the node's start.
   std::map<std::string, std::uint64_t> drops;  // by reason
-  std::uint64_t failed_reloads = 0;
+  std::string catch_up;  // its progress; empty once the replicas have caught up
+  std::uint64_t discarded_snapshots = 0;
+  bool has_refused_files = false;
 };
 
 // Finds the problems that show as a growing counter. Each stays listed for a minute.

@@ -12,13 +12,13 @@ namespace v1 = ternmq::admin::v1;
 
 void AddNodeFindings(const v1::NodeFindings& findings, ProblemCheck& check) {
   for (const v1::ProblemItem& item : findings.items()) {
-    const bool may_be_transient = item.kind() == problem::kBridgeDisconnected.name ||
-                                  item.kind() == problem::kMemoryHigh.name ||
-                                  item.kind() == problem::kConsumerWithoutMembers.name ||
-                                  item.kind() == problem::kDefinitionNotApplied.name ||
-                                  item.kind() == problem::kSinkRetrying.name ||
-                                  item.kind() == problem::kSinkBlocked.name ||
-                                  item.kind() == problem::kTlsFilesInvalid.name;
+    const bool may_be_transient =
+        item.kind() == problem::kBridgeDisconnected.name ||
+        item.kind() == problem::kMemoryHigh.name || item.kind() == problem::kReplicasBehind.name ||
+        item.kind() == problem::kConsumerWithoutMembers.name ||
+        item.kind() == problem::kDefinitionNotApplied.name ||
+        item.kind() == problem::kSinkRetrying.name || item.kind() == problem::kSinkBlocked.name ||
+        item.kind() == problem::kTlsFilesInvalid.name;
     std::int64_t grace_s = may_be_transient ? ProblemDetector::kTransientSeconds : 0;
     if (item.kind() == problem::kBridgeDiffers.name) grace_s = ProblemDetector::kRolloutSeconds;
     check.findings.push_back({item, grace_s});

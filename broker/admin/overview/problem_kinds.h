@@ -27,6 +27,7 @@ inline constexpr ProblemKind
     kNoServingNode{"no_serving_node", kCritical, "cluster", "#no-serving-node"},
     kShardsWithoutLeader{"shards_without_leader", kCritical, "cluster", "#shards-without-a-leader"},
     kUnderReplicated{"under_replicated", kWarning, "cluster", "#ternmqshardsunderreplicated"},
+    kReplicasBehind{"under_replicated", kWarning, "node", "#ternmqshardsunderreplicated"},
     kNodeDown{"node_down", kCritical, "node", "#ternmqnodedown"},
     kDrainedNodeDown{"node_down", kWarning, "node", "#ternmqnodedown"},
     kNodeUnreachable{"node_unreachable", kCritical, "node", "#ternmqnodedown"},

@@ -98,7 +98,7 @@ find_missing_node() {
     endpoint=$STATEFULSET-$node.$headless:$ADMIN_PORT
     if [[ ${states[node]} != up ]]; then
       problem="$STATEFULSET-$node is ${states[node]}"
-    elif [[ $(run_ternctl health) == *"catching up: "* ]]; then
+    elif [[ $(run_ternctl health) == *"is not ready: catching up"* ]]; then
       problem="$STATEFULSET-$node is catching up"
     fi
   done
