@@ -83,7 +83,7 @@ struct Engine::Parts {
   void AwaitCompactions();
   // Fails if more rows of a snapshot could leave too little space to compact them away again.
   Status MakeRoomForImport();
-  // Deletes generations that no start can use again, and frees most of their space at once.
+  // Deletes generations that are not in use, and frees most of their space at once.
   Status DropGenerations(ShardId shard, std::uint32_t first, std::uint32_t end);
 
   Options options;

@@ -107,15 +107,18 @@ Status Engine::Parts::MakeRoomForImport() {
   return check();
 }
 
-// Deleting files can uncover older rows, so the range deletion comes last. If it is lost, the next
-// import or start repeats it.
+// Files go only after a flush, because a crash could otherwise return to a state that uses them.
+// Their deletion can uncover older rows, so the range deletion comes last. If that is lost, the
+// next import or start repeats it.
 Status Engine::Parts::DropGenerations(ShardId shard, std::uint32_t first, std::uint32_t end) {
   const std::string from = RowPrefix(shard, first);
   const std::string before = RowPrefix(shard, end);
   const rocksdb::Range range(from, before);
-  rocksdb::DeleteFilesInRange(db.get(), db->DefaultColumnFamily(), &range.start, &range.limit,
-                              /*include_end=*/false)
-      .PermitUncheckedError();
+  if (FlushNow().ok()) {
+    rocksdb::DeleteFilesInRange(db.get(), db->DefaultColumnFamily(), &range.start, &range.limit,
+                                /*include_end=*/false)
+        .PermitUncheckedError();
+  }
   rocksdb::WriteBatch batch;
   batch.DeleteRange(from, before);
   return Write(batch);

@@ -97,9 +97,10 @@ Status Engine::NewImport(ShardId shard, std::unique_ptr<Import>& import) {
   parts->old_generation = parts_->GenerationOf(shard);
   parts->generation = parts->old_generation + 1;
   // What an import left that did not finish.
-  if (Status status = parts_->DropGenerations(shard, parts->generation, parts->generation + 1);
-      !status.ok())
-    return status;
+  rocksdb::WriteBatch batch;
+  const std::string begin = RowPrefix(shard, parts->generation);
+  batch.DeleteRange(begin, AfterPrefix(begin));
+  if (Status status = parts_->Write(batch); !status.ok()) return status;
   import = std::unique_ptr<Import>(new Import(std::move(parts)));
   return {};
 }
@@ -145,7 +146,6 @@ Status Import::Finish(const ShardState& state) {
   Engine::Parts& engine = parts_->engine;
   const auto flush_and_free = [&] {
     Status status = engine.FlushNow();
-    // Until the switch is durable, a crash returns to the old rows.
     if (status.ok())
       static_cast<void>(engine.DropGenerations(parts_->shard, 0, parts_->generation));
     return status;
