@@ -24,6 +24,9 @@ std::uint64_t KeepAliveMs(const Terms& terms) {
 // A publish that nobody answers ends the connection after this (DESIGN, section 4).
 constexpr std::uint64_t kUnansweredMsMax = 10'000;
 
+// A refused client has this long to get deliveries, and up to kUnansweredMsMax to work on them.
+constexpr std::uint64_t kPostponedCloseMs = 1000;
+
 // How often an overdue client is checked again while its reactor reads nothing.
 constexpr std::uint64_t kSuspendedRecheckMs = 500;
 
@@ -164,6 +167,7 @@ void Client::OnPublish(const mqtt::Frame& frame) {
     EnterAnonymous();
   Check(inbound_.OnPublish(*publish, Who()));
   if (!inbound_.idle()) WatchUnanswered();
+  WatchPostponedClose();
   if (sessions_.rates().limited()) [[unlikely]]
     inbound_.PayFor(frame.size);
   if (publish->retain) {
@@ -178,11 +182,17 @@ void Client::OnPublishesDecided() {
     Close(refusal->reason, refusal->why, net::CloseCause::kProtocol, refusal->rule);
   }
   if (!inbound_.idle()) WatchUnanswered();
+  WatchPostponedClose();
   ContinueEnding();
 }
 
 void Client::WatchUnanswered() {
   WakeBy(sessions_.now_ms() + (inbound_.awaits_version() ? kVersionWaitMs : kUnansweredMsMax));
+}
+
+void Client::WatchPostponedClose() {
+  if (inbound_.postponed_close() != nullptr) [[unlikely]]
+    WakeBy(sessions_.now_ms() + kPostponedCloseMs);
 }
 
 // Live traffic goes on while the store does not answer.
@@ -488,6 +498,13 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
           net::CloseCause::kTimeout);
     return true;
   }
+  if (const Inbound::PostponedClose* const close = inbound_.postponed_close()) {
+    const bool consumes = waiting_since || outbound_.streams() != nullptr;
+    if (now_ms >= close->since_ms + (consumes ? kUnansweredMsMax : kPostponedCloseMs)) {
+      Close(close->rejection.reason, close->rejection.closes_because, net::CloseCause::kProtocol);
+      return true;
+    }
+  }
   if (unanswered) {
     Close(Reason::kServerUnavailable, "timed out waiting to acknowledge a publish",
           net::CloseCause::kTimeout);
@@ -525,6 +542,7 @@ void Client::ArmTimer(std::uint64_t now_ms) {
   const std::uint64_t soonest =
       now_ms + (connection_.reactor().input_suspended() ? kSuspendedRecheckMs : 1);
   if (due != UINT64_MAX) connection_.reactor().ArmDeadline(timer_, std::max(due, soonest));
+  WatchPostponedClose();
 }
 
 void Client::LogEnd(net::CloseCause cause) {

@@ -340,6 +340,7 @@ class Client final : public net::Handler, private net::TimerOwner {
   void SayWhy(mqtt::Reason reason, std::string_view why);
   void WakeBy(std::uint64_t due_ms);
   void WatchUnanswered();
+  void WatchPostponedClose();
   void CheckVersionDeadline(std::uint64_t now_ms);
   void WaitForAnswer();
   void AnswerCame();

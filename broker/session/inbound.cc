@@ -90,6 +90,8 @@ std::optional<Refusal> Inbound::OnPublish(const mqtt::Publish& publish,
 std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
                                                   std::string_view topic,
                                                   const auth::Subject& subject) {
+  if (publish.qos != QoS::k0 && postponed_close() != nullptr) [[unlikely]]
+    return postponed_close()->rejection;
   if (HasTooManyUserProperties(publish.properties.user_properties,
                                sessions().settings().max_user_properties) &&
       !serves_bridge()) {
@@ -144,7 +146,13 @@ std::optional<Refusal> Inbound::Reject(const mqtt::Publish& publish, std::string
                                        const Rejection& rejection) {
   if (version_ != mqtt::Version::k5 && rejection.closes_because != nullptr) {
     Drop(rejection.drop, publish, topic);
-    return Refusal{rejection.reason, rejection.closes_because};
+    if (rejection.reason != Reason::kQuotaExceeded || rejection.drop == DropReason::kHookRefused)
+      return Refusal{rejection.reason, rejection.closes_because};
+    if (postponed_close() == nullptr) {
+      kept().postponed_close =
+          std::make_unique<PostponedClose>(PostponedClose{rejection, sessions().now_ms()});
+    }
+    return std::nullopt;
   }
   Refuse(publish, topic, rejection.reason, rejection.drop);
   return std::nullopt;

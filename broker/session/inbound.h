@@ -85,6 +85,23 @@ class Inbound {
   enum class Unrouted : std::uint8_t { kRoute, kDrop };
   void GiveUpAnswers(Unrouted unrouted);
 
+  // Why a well-formed publish is not accepted.
+  struct Rejection {
+    mqtt::Reason reason;
+    DropReason drop;
+    const char* closes_because;  // not null: a client before 5.0 is disconnected
+  };
+  // MQTT 3 can refuse a publish for lack of room only by closing. The client would repeat it first
+  // on each connection, and never acknowledge the deliveries that make room. So the close is
+  // postponed, and no later publish of QoS 1 or 2 is accepted meanwhile (G4).
+  struct PostponedClose {
+    Rejection rejection;
+    std::uint64_t since_ms;
+  };
+  [[nodiscard]] const PostponedClose* postponed_close() const noexcept {
+    return kept_ == nullptr ? nullptr : kept_->postponed_close.get();
+  }
+
   // Publishes wait for hooks (inbound_hooks.cc). idle() does not count them.
   [[nodiscard]] bool holds() const noexcept;
   // True if the packet must not overtake them. Reading is then paused until none is left.
@@ -105,6 +122,7 @@ class Inbound {
   struct Kept {
     std::unique_ptr<Unanswered> unanswered;
     std::unique_ptr<RateLimit> rate_limit;  // null: nothing was limited yet
+    std::unique_ptr<PostponedClose> postponed_close;
     PacketIdSet received;
     PacketIdSet unreleased;      // by earlier connections of a durable session
     PacketIdSet unstored;        // of a durable session: received, and dropped by a hook
@@ -135,12 +153,6 @@ class Inbound {
   }
 
   [[nodiscard]] std::optional<Refusal> Check(const mqtt::Publish& publish, std::string_view& topic);
-  // Why a well-formed publish is not accepted.
-  struct Rejection {
-    mqtt::Reason reason;
-    DropReason drop;
-    const char* closes_because;  // not null: a client before 5.0 is disconnected
-  };
   [[nodiscard]] std::optional<Rejection> Screen(const mqtt::Publish& publish,
                                                 std::string_view topic,
                                                 const auth::Subject& subject);

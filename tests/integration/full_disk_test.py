@@ -72,6 +72,29 @@ class FullDiskTest(OwnBrokerTest):
         self.assertEqual(subscriber.ping(), [])
         broker.stop()
 
+    def test_a_subscriber_of_mqtt_3_that_also_publishes_drains_its_queue(self):
+        broker = self.begin()
+        subscriber = RawClient(broker.port, 4, "reader", clean=False)
+        subscriber.subscribe("t", qos=1)
+        subscriber.disconnect()
+        with RawClient(broker.port) as publisher:
+            for number in range(5):
+                publisher.publish_acked("t", str(number))
+        self.fill(broker)
+        with RawClient(broker.port, 4, "reader", clean=False, deadline_s=20) as subscriber:
+            deliveries = [subscriber.expect_publish(str(number)) for number in range(5)]
+            subscriber.publish("t", "refused", qos=1)
+            for delivery in deliveries[:4]:
+                subscriber.ack(PUBACK, delivery.packet_id)
+            self.assertEqual(subscriber.ping(), [])
+            self.give_back(broker)
+            subscriber.publish("t", "must not overtake it", qos=1)
+            with self.assertRaises(Closed):
+                subscriber.receive()
+        with RawClient(broker.port, 4, "reader", clean=False) as subscriber:
+            subscriber.expect_publish("4")
+            self.assertEqual(subscriber.ping(), [])
+
     def test_a_device_that_fills_up_to_the_last_byte(self):
         """The journal finds no room for its next segment: what was not acknowledged waits, what was is there,
         and with room all goes on."""
