@@ -232,7 +232,7 @@ class FreeingSpaceTest(OwnBrokerTest):
 
     def test_a_snapshot_that_cannot_fit_is_listed_until_data_is_deleted(self):
         readers = self.return_after_writes(shards=1)
-        self.nodes[2].await_lines("discarded an incoming snapshot", deadline_s=60)
+        wait_for(lambda: "discarded an incoming snapshot" in self.nodes[2].log(), "the snapshot to fail", 60, 0.2)
         await_problems(self.nodes[0], {("under_replicated", self.nodes[2].settings["node.name"])})
         for reader in readers:
             self.ternctl(f"sessions delete {reader}")
