@@ -69,7 +69,9 @@ bool Controller::IsSteady() const {
 
 NodeCondition Controller::GetCondition() const {
   const std::uint64_t write_ms = std::max(view_.slow_write_ms, loops_.front().last.slow_write_ms);
-  return {lease_until_ms_ != 0, write_ms >= kHungDiskMs, stalls_.is_hung()};
+  // A store that replays its journal counts too: no node may be excluded in its favour.
+  const bool is_hung = std::ranges::any_of(loops_, &StallDetector::is_hung, &LoopState::stalls);
+  return {lease_until_ms_ != 0, write_ms >= kHungDiskMs, is_hung};
 }
 
 // A leader has a quorum, so it reaches a voter of the serving set. This goes by the Raft role,
@@ -97,7 +99,9 @@ void Controller::MergeReports() {
     // The result goes to the first loop, which must not count its own write twice.
     if (&loop != &loops_.front())
       store_.slow_write_ms = std::max(store_.slow_write_ms, loop.last.slow_write_ms);
-    if (loop.stalls.silent_ms() > stalls_.silent_ms()) stalls_ = loop.stalls;
+    // A store that is not registered yet may be replaying its journal.
+    if (loop.last.incarnation != Incarnation(0) && loop.stalls.silent_ms() > stalls_.silent_ms())
+      stalls_ = loop.stalls;
   }
   if (stalls_.is_stalled()) store_.demoted.push_back(self_);
 }
@@ -105,8 +109,7 @@ void Controller::MergeReports() {
 void Controller::TakeReports() {
   for (LoopState& loop : loops_) {
     std::optional<StoreReport> report = loop.reports.Take();
-    // A store that is not registered yet may be replaying its journal.
-    loop.stalls.Update(report.has_value() || loop.last.incarnation == Incarnation(0), now_ms_);
+    loop.stalls.Update(report.has_value(), now_ms_);
     if (!report) continue;
     // An old entry of the directory would keep all later segments of the journal.
     if (report->checkpoints != loop.last.checkpoints) host_->ReleaseJournal();
