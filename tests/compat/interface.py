@@ -41,7 +41,8 @@ def list_fields(schema, document, path=""):
     if path:
         types = schema.get("type", "any")
         yield from (f"{path} {name}" for name in (types if isinstance(types, list) else [types]))
-        yield from (f"{path} = {json.dumps(value)}" for value in schema.get("enum", []))
+        for choice in (schema, *schema.get("anyOf", [])):
+            yield from (f"{path} = {json.dumps(value)}" for value in choice.get("enum", []))
     for name, child in schema.get("properties", {}).items():
         yield from list_fields(child, document, f"{path}.{name}".lstrip("."))
     if "items" in schema:

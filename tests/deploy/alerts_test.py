@@ -202,7 +202,9 @@ def make_reasons_group(top):
     assert "queue_full" in reasons, reasons
     expected = [{"labels": f'{{reason="{reason}"}}', "value": 1} for reason in reasons - {"no_subscriber", "offline_qos0"}]
     return {"name": "reasons", "interval": "1m",
-            "input_series": [series("a", DROPPED, f'reason="{reason}"', "0 1x3") for reason in reasons],
+            "input_series": [series("a", DROPPED, f'reason="{reason}"', "0 1x3") for reason in reasons]
+            + [series("a", "ternmq_messages_discarded_total", f'reason="{reason}"', "0 1x3")
+               for reason in ("session_ended", "not_authorized")],
             "promql_expr_test": [{"expr": 'count by (reason) (ALERTS{alertstate="firing"})',
                                   "eval_time": "3m", "exp_samples": expected}]}
 

@@ -27,6 +27,8 @@ Check Judge(std::string name, long status, const std::string& body) {
             explains ? json.value("message", "") : DescribeForeignResponse(status)};
   }
   const bool ok = word->get<bool>() && status == 200;
+  // A node can be ready with a reservation, such as a full disk.
+  if (ok && name != "ready") return {std::move(name), true, ""};
   return {std::move(name), ok, json.value("reason", ok ? "" : "no reason given")};
 }
 
