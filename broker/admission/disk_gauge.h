@@ -21,7 +21,17 @@ class DiskGauge {
     payload_bytes_max_.store(bytes, std::memory_order_relaxed);
   }
 
+  // A payload is stored once in each shard with a subscriber. Call this before other threads run.
+  void SetFanOut(std::uint64_t shards, std::uint64_t reactors) noexcept {
+    fan_out_ = shards * reactors;
+  }
+  // Whether this much on each reactor could overrun the reserve before the disk is sampled as full.
+  [[nodiscard]] bool MayOverrun(std::uint64_t payload_bytes) const noexcept {
+    return payload_bytes * fan_out_ > payload_bytes_max_.load(std::memory_order_relaxed);
+  }
+
  private:
+  std::uint64_t fan_out_ = 1;
   std::atomic<bool> full_{false};
   std::atomic<std::uint64_t> payload_bytes_max_{UINT64_MAX};
 };

@@ -195,6 +195,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
                     [this] { return storage_.RecordAccountGroup(); },
                     [this](const std::string& user_name) { return HasOtherLogin(user_name); },
                     [this](const auth::User& user) { return MayBecomeGlobal(user); }});
+  disk_.SetFanOut(store_.shards(), reactors_.size());
   MakeDefinitionServices();
   std::vector<std::string> problems;  // in the log
   SetBanFile(settings.limits.ban_file);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <string>
 
 #include "broker/mqtt/frame_builder.h"
@@ -201,6 +202,18 @@ bool Publisher::MatchesEphemeral(std::string_view topic) {
                                                   &routing::SharedDestination::destination)
                             : std::ranges::any_of(matched.destinations(), is_ephemeral);
   });
+}
+
+std::size_t Publisher::CountShards(std::string_view topic) {
+  Match(topic);
+  std::set<routing::Destination> shards;
+  for (const routing::MatchedSlot& matched : found_.slots()) {
+    if (matched.shared()) continue;
+    for (const routing::Destination destination : matched.destinations()) {
+      if (destination.kind() == routing::Destination::Kind::kShard) shards.insert(destination);
+    }
+  }
+  return shards.size();
 }
 
 bool Publisher::HasReader(routing::Slot group, std::string_view topic) {

@@ -116,6 +116,8 @@ class Publisher {
   [[nodiscard]] bool MatchesGroup(std::string_view topic);
   // Or any ephemeral session, of any node.
   [[nodiscard]] bool MatchesEphemeral(std::string_view topic);
+  // The shards with a durable subscription to the topic that is not shared.
+  [[nodiscard]] std::size_t CountShards(std::string_view topic);
 
  private:
   struct Target {

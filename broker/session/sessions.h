@@ -272,6 +272,9 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] bool LacksDiskSpace(std::size_t payload_bytes, bool retain) const noexcept {
     return environment_.disk != nullptr && environment_.disk->Rejects(payload_bytes, retain);
   }
+  [[nodiscard]] bool MayOverrunDisk(std::uint64_t payload_bytes) const noexcept {
+    return environment_.disk != nullptr && environment_.disk->MayOverrun(payload_bytes);
+  }
   // Whether the topic's tenant has reached max_stored_bytes.
   [[nodiscard]] bool IsTenantFull(std::string_view topic) {
     if (!topic.starts_with('$') || ledger_ == nullptr) return false;
@@ -291,7 +294,8 @@ class Sessions final : public net::HandlerFactory,
   // Memory (sessions_memory.cc).
   [[nodiscard]] Unanswered::Totals& unanswered() noexcept { return unanswered_; }
   [[nodiscard]] bool ExceedsPublishBytes() const noexcept {
-    return unanswered_.payload_bytes > environment_.publish_bytes_max;
+    return unanswered_.payload_bytes > environment_.publish_bytes_max ||
+           MayOverrunDisk(unanswered_.payload_bytes);
   }
   // Applies backpressure after a PUBLISH with RETAIN, in place of overloaded().
   void ThrottleRetained(net::Connection& connection, mqtt::QoS qos, bool deletes);

@@ -207,6 +207,22 @@ class FreeingSpaceTest(OwnBrokerTest):
             reader.ack(PUBACK, reader.expect_publish(self.PAYLOAD, topic=topic).packet_id)
         self.await_space()
 
+    def test_a_burst_to_every_shard_stops_before_the_reserve(self):
+        self.nodes = [self.start({**self.SETTINGS, "cluster.shards": 16}, data_dir=self.make_data_dir())]
+        self.device.give_back()
+        readers = [f"reader{number}" for number in range(32)]
+        for reader in readers:
+            self.subscribe_and_leave(reader)
+        client = self.enterContext(RawClient(self.nodes[0].port, deadline_s=60))
+        large = RANDOM.randbytes(8 * MIB)
+        self.assertEqual([client.publish_acked(topic, large).reason for topic in ("t", "other")], [QUOTA_EXCEEDED, 0x10])
+        for _ in range(40):
+            client.publish("t", large[:MIB // 2], qos=1)
+        self.assertEqual({client.expect(PUBACK).reason for _ in range(40)}, {0, QUOTA_EXCEEDED})
+        for reader in readers:
+            self.ternctl(f"sessions delete {reader}")
+        self.await_space()
+
     def return_after_writes(self, shards):
         """Restarts the last node, whose disk has no room for both its old data and the new. Returns the sessions."""
         cluster = Cluster(3, {**self.SETTINGS, "cluster.shards": shards, "storage.checkpoint_interval": "1s"})
