@@ -94,6 +94,13 @@ TEST_F(NodeProblems, RefusedFilesAreListedUntilTheyLoad) {
   EXPECT_THAT(Find(), IsEmpty());
 }
 
+TEST_F(NodeProblems, FullTenantsAreListedUpToALimit) {
+  facts_.full_tenants = {"acme"};
+  EXPECT_THAT(Find(), ElementsAre("warning tenant_full acme"));
+  facts_.full_tenants.resize(1000, "other");
+  EXPECT_EQ(Find().size(), 20U);
+}
+
 TEST_F(NodeProblems, AnOpenBreakerAndADifferingBridge) {
   facts_.is_auth_breaker_open = true;
   AddBridge("standby", "");

@@ -178,6 +178,9 @@ v1::NodeFindings NodeReporter::FindProblems(
   facts.bridge_queues = std::move(bridge_queues);
   facts.full_queues = std::move(full.client_ids);
   facts.has_more_full_queues = full.has_more;
+  tenancy::FullTenants full_tenants;
+  sources_.calls.store().shared().ledger.Refresh(full_tenants);
+  for (const std::string& tenant : full_tenants.List()) facts.full_tenants.push_back(tenant);
   // From before the counters are read, so that they never seem to shrink and grow again.
   const std::scoped_lock lock(counters_->mutex);
   read_services_(facts);

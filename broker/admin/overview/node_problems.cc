@@ -148,6 +148,12 @@ void CheckQueues(const NodeFacts& facts, v1::NodeFindings& findings) {
     *findings.add_items() = MakeProblem(problem::kQueueFull, client_id,
                                         "the client's queue is full, so its messages are dropped");
   }
+  constexpr std::size_t kTenantsMax = 20;
+  for (std::size_t i = 0; i < facts.full_tenants.size() && i < kTenantsMax; ++i) {
+    *findings.add_items() = MakeProblem(
+        problem::kTenantFull, facts.full_tenants[i],
+        "the tenant has reached max_stored_bytes, so its QoS 1 and 2 publishes are rejected");
+  }
   if (facts.has_more_full_queues) {
     *findings.add_items() = MakeProblem(
         problem::kMoreQueuesFull, facts.node,

@@ -59,6 +59,7 @@ struct NodeFacts {
   std::map<std::string, std::uint64_t> drops;  // by reason
   std::string catch_up;  // its progress; empty once the replicas have caught up
   std::uint64_t discarded_snapshots = 0;
+  std::vector<std::string> full_tenants;
   bool has_refused_files = false;
 };
 

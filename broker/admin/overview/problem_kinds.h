@@ -49,6 +49,7 @@ inline constexpr ProblemKind
     kBridgeDisconnected{"bridge_disconnected", kWarning, "bridge", "#ternmqbridgedisconnected"},
     kBridgeQueueFull{"bridge_queue_full", kCritical, "bridge", "#ternmqbridgequeuenearlyfull"},
     kBridgeQueueOld{"bridge_queue_old", kWarning, "bridge", "#ternmqbridgequeueold"},
+    kTenantFull{"tenant_full", kWarning, "tenant", "#ternmqtenantquotareached"},
     kStreamFull{"stream_full", kCritical, "stream", "#ternmqstreamfull"},
     kDefinitionNotApplied{"definition_not_applied", kWarning, "stream", "#a-definition-is-not-in-effect"},
     kConsumerBlocked{"consumer_blocked", kWarning, "queue", "#ternmqconsumerblocked"},

@@ -36,6 +36,7 @@ class FullTenants {
   [[nodiscard]] bool Contains(std::string_view topic) const {
     return names_ != nullptr && LookUp(topic);
   }
+  [[nodiscard]] TenantNames List() const { return names_ == nullptr ? TenantNames() : *names_; }
 
  private:
   friend class Ledger;
