@@ -3,6 +3,8 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "broker/node/configured_files.h"
@@ -42,6 +44,7 @@ Configuration::Configuration(config::Sources sources, config::Loaded loaded, tls
       file_([this](auto& problems) { ReadAgain(problems); }),
       in_force_(std::move(loaded)) {
   file_.Watch(std::move(watch));
+  peer_files_.Watch(WatchPaths(ListPeerFiles(in_force_.settings)));
 }
 
 void Configuration::Reload(Node& node) {
@@ -56,6 +59,20 @@ void Configuration::Reload(Node& node) {
 
 void Configuration::Poll(Node& node) {
   if (file_.Poll()) Apply(node, {});
+  peer_files_.Poll();
+}
+
+// Only this thread changes in_force_.
+void Configuration::CheckPeerFiles(std::vector<std::string>& problems) const {
+  config::Loaded running = in_force_;
+  CheckBridgeFiles(running);
+  CheckSinkTargets(running);
+  std::ranges::move(CheckClusterAndHookFiles(in_force_), std::back_inserter(running.problems));
+  for (std::string& problem : running.problems) {
+    if (std::ranges::count(problems, problem) != 0) continue;
+    log::Error(problem);
+    problems.push_back(std::move(problem));
+  }
 }
 
 void Configuration::Apply(Node& node, std::vector<std::string> problems) {
@@ -67,10 +84,8 @@ void Configuration::Apply(Node& node, std::vector<std::string> problems) {
   }
   const bool is_valid = reloaded.problems.empty();
   reloaded.unapplied = node.Reload(running.settings, reloaded.problems);
-  for (std::string& problem : CheckClusterAndHookFiles(std::move(running))) {
-    log::Error(problem);
-    reloaded.problems.push_back(std::move(problem));
-  }
+  peer_files_.Watch(WatchPaths(ListPeerFiles(running.settings)));
+  peer_files_.Reload(reloaded.problems);
   for (const config::UnappliedEntry& entry : reloaded.unapplied) {
     if (entry.is_refused) reloaded.problems.push_back(entry.ToText());
   }

@@ -34,8 +34,10 @@ class Configuration final : public admin::ConfigSource {
   void Reload(Node& node);
   // The same, if the watched file has changed.
   void Poll(Node& node);
-  [[nodiscard]] std::uint64_t failed_reloads() const { return file_.failures(); }
-  [[nodiscard]] bool is_refused() const { return file_.is_refused(); }
+  [[nodiscard]] std::uint64_t failed_reloads() const {
+    return file_.failures() + peer_files_.failures();
+  }
+  [[nodiscard]] bool is_refused() const { return file_.is_refused() || peer_files_.is_refused(); }
 
   [[nodiscard]] std::optional<Reloaded> AskForReload(std::chrono::milliseconds patience) override;
   [[nodiscard]] std::vector<config::Effective> Effective() const override;
@@ -44,11 +46,15 @@ class Configuration final : public admin::ConfigSource {
 
  private:
   void ReadAgain(std::vector<std::string>& problems);
+  void CheckPeerFiles(std::vector<std::string>& problems) const;
   void Apply(Node& node, std::vector<std::string> problems);
   void KeepOrigins(const config::Loaded& loaded, const std::vector<config::Change>& changes);
 
   const config::Sources sources_;
   WatchedFiles file_;
+  // Read for each new connection, so a fault in them would show only then, or at the next start.
+  WatchedFiles peer_files_{
+      [this](std::vector<std::string>& problems) { CheckPeerFiles(problems); }};
   std::vector<config::Change> changes_;  // from ReadAgain() to Apply()
   mutable std::mutex mutex_;
   std::condition_variable reloaded_;

@@ -94,6 +94,26 @@ std::shared_ptr<const auth::AccessSet> LoadConfiguredFiles(config::Loaded& loade
   return nullptr;
 }
 
+std::vector<std::string> ListPeerFiles(const config::Settings& settings) {
+  std::vector<std::string> paths;
+  const auto add_tls = [&paths](const auto& files) {
+    paths.insert(paths.end(), {files.ca, files.cert, files.key});
+  };
+  add_tls(settings.cluster.tls);
+  for (const config::Hook& each : settings.hooks) add_tls(each.tls);
+  for (const config::Bridge& each : settings.bridges) {
+    add_tls(each.tls);
+    paths.insert(paths.end(), {each.tls.psk_file, each.password_file});
+  }
+  for (const config::Sink& each : settings.sinks) {
+    add_tls(each.http.tls);
+    add_tls(each.influxdb.tls);
+    paths.insert(paths.end(), {each.postgresql.password_file, each.kafka.properties_file,
+                               each.http.headers_file, each.influxdb.token_file});
+  }
+  return paths;
+}
+
 std::vector<std::string> ListAccessFiles(const config::Settings& settings) {
   const config::Auth& auth = settings.auth;
   std::vector<std::string> paths{auth.password_file,         auth.acl_file,     auth.scram_file,

@@ -17,6 +17,9 @@ namespace tern::node {
 // The paths from which that access set is made. Those of unset settings are empty.
 [[nodiscard]] std::vector<std::string> ListAccessFiles(const config::Settings& settings);
 
+// Likewise, the credentials for other nodes, hooks, bridges and sinks.
+[[nodiscard]] std::vector<std::string> ListPeerFiles(const config::Settings& settings);
+
 // Adds what the target of each sink finds wrong with its URL, templates or files to the problems.
 void CheckSinkTargets(config::Loaded& loaded);
 

@@ -9,8 +9,10 @@ import tempfile
 
 from credentials_test import claims, hs256, token
 from harness import OwnBrokerTest, main, ternmq_only, wait_for
+from problems_test import await_problems
 from raw_client import RawClient
 from support.admin_port import ask
+from support.certificates import Authority
 from support.cluster import cluster_settings
 
 OLD, NEW = "o" * 32, "n" * 32
@@ -91,6 +93,18 @@ class Rotation(OwnBrokerTest):
         node.await_ready()
         wait_for(lambda: may_connect(node.port, NEW), "the new password", 30, 0.5)
         self.assertEqual((is_admin(node, OLD), is_admin(node, NEW)), (False, True))
+
+    def test_invalid_files_of_the_cluster_are_listed_until_they_are_repaired(self):
+        authority = Authority(self.enterContext(tempfile.TemporaryDirectory()))
+        cert, key = authority.issue("node", "tern-0", san="IP:127.0.0.1")
+        good, wrong = (pathlib.Path(path).read_text() for path in (key, authority.issue("other", "other")[1]))
+        node = self.start({**SMALL, **cluster_settings(1)[0], "cluster.tls.ca": authority.cert, "cluster.tls.cert": cert,
+                           "cluster.tls.key": self.mount({"key": good})["key"]})
+        self.mount({"key": wrong})
+        await_problems(node, {("reload_refused", "tern-0")})
+        self.assertIn("does not match the certificate", node.log())
+        self.mount({"key": good})
+        await_problems(node, (), {("reload_refused", "tern-0")})
 
     def test_a_watched_configuration(self):
         node = self.start(SMALL, args=["--watch-config"])
