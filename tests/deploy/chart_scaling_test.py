@@ -77,12 +77,12 @@ class Scaling(unittest.TestCase):
         """Runs the Job for `count` replicas while DNS knows `pods`. Returns its exit code and output."""
         lines = ["127.0.0.1 kubernetes.default.svc\n"] if dns else []
         lines += [f"{self.addresses[pod]} {name}\n" for pod in pods for name in (HEADLESS, f"{pod}.{HEADLESS}")]
+        labels = of_kind(manifests(VALUES), "StatefulSet")[0]["spec"]["template"]["metadata"]["labels"]
+        lines += [f"{self.addresses[pod]} {NAME}-{labels['ternmq/revision']}\n" for pod in pods]
         (self.folder / "hosts").write_text("".join(lines))
-        installed = of_kind(manifests(VALUES), "ConfigMap")[0]["data"]["rollout"]
         job, = of_kind(manifests({**VALUES, "replicaCount": count, **values}), "Job")
         container, = job["spec"]["template"]["spec"]["containers"]
-        environment = {each["name"]: each.get("value", installed).replace("/etc/ternmq", str(self.folder))
-                       for each in container["env"]}
+        environment = {each["name"]: each["value"].replace("/etc/ternmq", str(self.folder)) for each in container["env"]}
         environment.update(HOSTS=str(self.folder / "hosts"), PATH=f"{self.folder}/bin:{os.environ['PATH']}")
         done = subprocess.run(container["command"], env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                               timeout=180 * SLOWNESS, check=False)
@@ -131,7 +131,7 @@ class Scaling(unittest.TestCase):
         code, output = self.run_job(3, PODS[:3], **update)
         self.assertEqual(code, 1, output)
         self.assertIn(f"cannot start a rolling update: {PODS[0]} is down", output)
-        self.assertEqual(self.run_job(3, PODS[:3])[0], 0, "no pod restarts")
+        self.assertEqual(self.run_job(3, PODS[1:3])[0], 0, "no pod restarts")
         self.assertEqual(self.run_job(3, PODS[:3], **update, updateStrategy={"type": "OnDelete"})[0], 0)
         pods[0].start()
         self.assertEqual(self.run_job(3, PODS[:3], image=update["image"])[0], 0)

@@ -71,6 +71,7 @@ INCONSISTENT = [
     ({"config": {"admin": {"tls": {"cert": "a"}}}}, "config.admin.tls.cert: cannot be set"),
     ({"commonLabels": {"app.kubernetes.io/name": "a"}}, "commonLabels.app.kubernetes.io/name: cannot be set"),
     ({"admin": TOKEN, "rebalance": {"enabled": True}, "service": {"sessionAffinity": "ClientIP"}}, "back to the same pod"),
+    ({"config": {"node": {"shutdown_drain": "2m"}}}, "raise terminationGracePeriodSeconds"),
     ({"extraVolumes": [{"name": "data"}]}, "extraVolumes: the chart uses the name data"),
     ({"updateStrategy": {"type": "OnDelete", "rollingUpdate": {"partition": 1}}}, "updateStrategy.rollingUpdate needs"),
 ]

@@ -4,7 +4,7 @@
 # It then holds back a rolling update while a node is missing: Kubernetes stops the last pod whatever the state of the others.
 #
 # Environment: STATEFULSET, REPLICAS, ADMIN_PORT, TIMEOUT_SECONDS, TOKEN_FILE (optional), ternctl's TLS variables,
-# and for a rolling update ROLLOUT and INSTALLED_ROLLOUT, which differ if it will restart pods.
+# and for a rolling update UPDATED_PODS (a DNS name with an address for each ready pod of the new revision).
 set -euo pipefail
 
 headless=$STATEFULSET-headless
@@ -89,19 +89,24 @@ request_leaves() {
   done
 }
 
-# Sets `problem` if a node is down or catching up. The last node is exempt, because its pod is replaced first.
+# Sets `problem` if a node is down or catching up, unless the upgrade restarts no ready pod.
 find_missing_node() {
-  local node
+  local node health updated ready=0
   problem=
   for node in "${!states[@]}"; do
-    ((node < REPLICAS - 1)) || continue
     endpoint=$STATEFULSET-$node.$headless:$ADMIN_PORT
-    if [[ ${states[node]} != up ]]; then
+    if [[ ${states[node]} == up ]] && health=$(run_ternctl health); then
+      ready=$((ready + 1))
+    elif ((node == REPLICAS - 1)); then
+      continue # Its pod is replaced first.
+    elif [[ ${states[node]} != up ]]; then
       problem="$STATEFULSET-$node is ${states[node]}"
-    elif [[ $(run_ternctl health) == *"is not ready: catching up"* ]]; then
+    elif [[ $health == *"is not ready: catching up"* ]]; then
       problem="$STATEFULSET-$node is catching up"
     fi
   done
+  mapfile -t updated < <(getent hosts "$UPDATED_PODS")
+  ((${#updated[@]} < ready)) || problem=
 }
 
 # A cluster in which no node is ready has nothing to lose, and the upgrade may be its repair.
@@ -128,7 +133,7 @@ while true; do
     classify_members
     if ((${#surplus[@]} == 0)); then
       echo "the cluster has no nodes beyond the first $REPLICAS"
-      [[ ${ROLLOUT-} == "${INSTALLED_ROLLOUT-}" ]] || await_all_nodes
+      [[ ! ${UPDATED_PODS-} ]] || await_all_nodes
       exit 0
     fi
     ((REPLICAS > 1)) || fail "a cluster cannot become a standalone node; keep at least 2, or migrate to a new release"

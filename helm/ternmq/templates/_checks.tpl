@@ -186,6 +186,12 @@
 {{- if and $strategy.rollingUpdate (eq (toString $strategy.type) "OnDelete") -}}
 {{- fail "updateStrategy.rollingUpdate needs updateStrategy.type RollingUpdate" -}}
 {{- end -}}
+{{- with get (include "ternmq.flatten" (list .Values.config "") | fromYaml) "node.shutdown_drain" | toString | nospace | regexFind "^[0-9]+[smh]?$" -}}
+{{- $seconds := mul (regexFind "[0-9]+" .) (get (dict "m" 60 "h" 3600) (regexFind "[mh]" .) | default 1) -}}
+{{- if and $seconds (ge (add $seconds $.Values.preStopSeconds) (int $.Values.terminationGracePeriodSeconds)) -}}
+{{- fail (printf "config.node.shutdown_drain is %s, so Kubernetes would kill a stopping pod; raise terminationGracePeriodSeconds" .) -}}
+{{- end -}}
+{{- end -}}
 {{- if and (.Values.rebalance).enabled (eq (toString .Values.service.sessionAffinity) "ClientIP") -}}
 {{- fail "rebalance.enabled cannot work with service.sessionAffinity ClientIP, which sends clients back to the same pod" -}}
 {{- end -}}

@@ -246,11 +246,10 @@ exec:
 {{- toYaml $settings | sha256sum -}}
 {{- end -}}
 
-{{- /* Changes whenever an upgrade makes Kubernetes restart pods. Empty if it never does. */ -}}
-{{- define "ternmq.rollout" -}}
-{{- $strategy := .Values.updateStrategy | default dict -}}
-{{- if ne (toString $strategy.type) "OnDelete" -}}
-{{- include "ternmq.revision" . }}-{{ int ($strategy.rollingUpdate).partition -}}
+{{- /* The Service of the ready pods of this revision. Empty if no Job needs it. */ -}}
+{{- define "ternmq.rolloutService" -}}
+{{- if and (gt (int .Values.replicaCount) 1) .Values.admin.tokenSecret.name (ne (toString (.Values.updateStrategy).type) "OnDelete") -}}
+{{- include "ternmq.fullname" . }}-{{ include "ternmq.revision" . -}}
 {{- end -}}
 {{- end -}}
 

@@ -42,7 +42,7 @@ template:
           - {name: ADMIN_PORT, value: {{ quote .Values.admin.port }}}
           - {name: TIMEOUT_SECONDS, value: {{ quote $timeout }}}
           {{- range $key, $value := $env }}
-          - {name: {{ $key }}, {{ if kindIs "map" $value }}valueFrom: {{ toJson $value }}{{ else }}value: {{ quote $value }}{{ end }}}
+          - {name: {{ $key }}, value: {{ quote $value }}}
           {{- end }}
           {{- if .Values.admin.tokenSecret.name }}
           - {name: TOKEN_FILE, value: /etc/ternmq/admin/{{ .Values.admin.tokenSecret.key }}}

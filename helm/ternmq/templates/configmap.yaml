@@ -10,5 +10,3 @@ data:
   # Only pods of the current revision select this key.
   {{ include "ternmq.revision" . }}.yaml: |
     {{- include "ternmq.config" . | nindent 4 }}
-  # Tells the Job of the next upgrade whether that restarts pods.
-  rollout: {{ include "ternmq.rollout" . | quote }}

@@ -2,11 +2,7 @@
 and a rollback reuses an old rendering. Argo CD also runs it before the first sync, when nothing else of the release exists. */ -}}
 {{- /* Scaling to zero only stops the nodes: they remain members. */ -}}
 {{- if and (int .Values.replicaCount) (ne (toString (.Values.scaleDown).enabled) "false") }}
-{{- $env := dict }}
-{{- with include "ternmq.rollout" . }}
-{{- $installed := dict "name" (include "ternmq.fullname" $) "key" "rollout" "optional" true }}
-{{- $env = dict "ROLLOUT" . "INSTALLED_ROLLOUT" (dict "configMapKeyRef" $installed) }}
-{{- end }}
+{{- $env := dict "UPDATED_PODS" (include "ternmq.rolloutService" .) }}
 {{- $spec := include "ternmq.jobSpec" (list . "leave" .Values.scaleDown $env) }}
 apiVersion: batch/v1
 kind: Job

@@ -2,25 +2,8 @@
 {{- $strategy := .Values.updateStrategy | default dict }}
 {{- $partial := or (eq (toString $strategy.type) "OnDelete") (int ($strategy.rollingUpdate).partition) }}
 {{- if and $values.enabled (gt (int .Values.replicaCount) 1) (not $partial) }}
-{{- $revision := include "ternmq.revision" . }}
-{{- $service := printf "%s-%s" (include "ternmq.fullname" .) $revision }}
-# Tells the Job through DNS how far the rollout is, so that it needs no access to the Kubernetes API.
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ $service }}
-  labels: {{- merge (dict "app.kubernetes.io/component" "rollout") (include "ternmq.labels" . | fromYaml) | toYaml | nindent 4 }}
-  {{- include "ternmq.annotations" (list . nil) }}
-spec:
-  clusterIP: None
-  selector:
-    {{- include "ternmq.selectorLabels" . | nindent 4 }}
-    ternmq/revision: {{ quote $revision }}
-  ports:
-    - {name: admin, port: {{ .Values.admin.port }}, targetPort: admin, protocol: TCP}
----
 {{- $env := dict
-  "UPDATED_PODS" $service
+  "UPDATED_PODS" (include "ternmq.rolloutService" .)
   "RATE" ($values.rate | default 100)
   "DELAY_SECONDS" ($values.delaySeconds | default 30)
   "RECONNECT_TIMEOUT_SECONDS" ($values.reconnectTimeoutSeconds | default 30) }}
