@@ -55,6 +55,10 @@ class Sender {
   // Frames that were sent may or may not have arrived; nothing more goes to that receiver.
   void Disconnected();
 
+  // Answers to a closed sender may still be in flight, so its successor goes on from its attempt.
+  [[nodiscard]] std::uint64_t attempt() const { return attempt_; }
+  void SkipAttempts(std::uint64_t through) { attempt_ = through; }
+
   // False: the receiver says what cannot be; break the connection. Frames of other streams and of
   // earlier attempts change nothing.
   [[nodiscard]] bool Receive(const Opened& opened);

@@ -1,5 +1,6 @@
 #include "cluster/wire/stream_port.h"
 
+#include <algorithm>
 #include <optional>
 #include <variant>
 
@@ -31,6 +32,7 @@ stream::Sender& StreamPort::OpenSender(const std::string& node, stream::StreamId
   const auto [made, is_new] = nodes_[node].outgoing.try_emplace(
       stream, Outgoing{stream::Sender(stream, writer, limits), stream::Term(0)});
   TERN_CHECK(is_new, "a node has one stream of a name to another");
+  made->second.sender.SkipAttempts(nodes_[node].closed_attempt);
   made->second.sender.SetDirectoryIndex(directory_index_);
   made->second.sender.ReportPushes(nodes_[node].may_send);
   return made->second.sender;
@@ -45,7 +47,9 @@ void StreamPort::SetTerm(const std::string& node, stream::StreamId stream, strea
 }
 
 void StreamPort::CloseSender(const std::string& node, stream::StreamId stream) {
-  nodes_[node].outgoing.erase(stream);
+  Node& to = nodes_[node];
+  if (const auto closed = to.outgoing.extract(stream))
+    to.closed_attempt = std::max(to.closed_attempt, closed.mapped().sender.attempt());
 }
 
 void StreamPort::Listen(const std::string& node, stream::StreamId stream,

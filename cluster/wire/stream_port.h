@@ -114,6 +114,7 @@ class StreamPort : public peer::Owner {
     std::size_t inbox_at = 0;            // frame of the first batch
     std::size_t delayed_bytes = 0;       // of records that await ReleaseDelayedAnswers()
     std::uint64_t answer_due_ms = 0;
+    std::uint64_t closed_attempt = 0;  // the highest of any closed sender
   };
 
   void Changed(const std::string& name, peer::Direction direction, bool up);

@@ -103,6 +103,25 @@ TEST_F(StreamPortTest, RecordsArriveAndAreAnswered) {
   EXPECT_EQ(a_.port->counters().opened.Value(), 1u);
 }
 
+TEST_F(StreamPortTest, ALateAnswerToAClosedSenderDoesNotReachItsSuccessor) {
+  b_.port->Listen("tern-1", kStream, NewReceiver(kStream, kTerm, {{2, 0}, stream::Number(0)}), b_);
+  Steps(200);
+  OpenSender(kStream);  // An older writer, which is refused for good.
+  a_.port->SetTerm("tern-2", kStream, kTerm);
+  a_.Turn();
+  for (int i = 0; i < 200; ++i) {
+    net_.Step();
+    b_.Turn();
+  }
+  a_.port->CloseSender("tern-2", kStream);
+  stream::Sender& successor = a_.port->OpenSender("tern-2", kStream, {3, 0}, {});
+  a_.port->SetTerm("tern-2", kStream, kTerm);
+  ASSERT_TRUE(successor.Push(Text("0")));
+  a_.port->Flush();
+  Steps(500);
+  EXPECT_EQ(b_.taken[kStream], Numbers(1));
+}
+
 TEST_F(StreamPortTest, DelayedAnswersGoTogetherAfterAWhile) {
   b_.port->Listen("tern-1", kStream, NewReceiver(kStream), b_);
   stream::Sender& sender = OpenSender(kStream);
