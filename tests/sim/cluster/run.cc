@@ -141,6 +141,10 @@ class World final : public LivenessChecker {
   // Through a balancer, to any node that has its port open.
   int Open(const std::string& client) override { return OpenAt(chance_.Below(count()), client); }
   [[nodiscard]] Micros patience() const override { return 5 * kSecond; }
+  // A node that is cut off pauses its clients for as long as the faults last.
+  [[nodiscard]] Micros stall_max() const override {
+    return Nodes::stall_max() + (plan_.has_lasting_faults ? 45 * kSecond : 0);
+  }
 
  private:
   // Once all is quiet, every node knows exactly what each tenant uses.
