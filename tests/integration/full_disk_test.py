@@ -208,7 +208,8 @@ class FreeingSpaceTest(OwnBrokerTest):
         self.await_space()
 
     def test_a_burst_to_every_shard_stops_before_the_reserve(self):
-        self.nodes = [self.start({**self.SETTINGS, "cluster.shards": 16}, data_dir=self.make_data_dir())]
+        settings = {**self.SETTINGS, "cluster.shards": 16, "mqtt.max_packet_size": "16MiB"}
+        self.nodes = [self.start(settings, data_dir=self.make_data_dir())]
         self.device.give_back()
         readers = [f"reader{number}" for number in range(32)]
         for reader in readers:
