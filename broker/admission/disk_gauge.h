@@ -24,13 +24,20 @@ class DiskGauge {
   // A payload is stored once in each shard with a subscriber. Call this before other threads run.
   void SetFanOut(std::uint64_t shards, std::uint64_t reactors) noexcept {
     fan_out_ = shards * reactors;
+    reactors_ = reactors;
   }
   // Whether this much on each reactor could overrun the reserve before the disk is sampled as full.
   [[nodiscard]] bool MayOverrun(std::uint64_t payload_bytes) const noexcept {
     return payload_bytes * fan_out_ > payload_bytes_max_.load(std::memory_order_relaxed);
   }
+  // What one reactor's unanswered payloads add to the size of the next. They count half, so that
+  // backpressure comes first, and only a crowd of publishers is rejected.
+  [[nodiscard]] std::uint64_t WeighUnanswered(std::uint64_t payload_bytes) const noexcept {
+    return payload_bytes * reactors_ / 2;
+  }
 
  private:
+  std::uint64_t reactors_ = 1;
   std::uint64_t fan_out_ = 1;
   std::atomic<bool> full_{false};
   std::atomic<std::uint64_t> payload_bytes_max_{UINT64_MAX};

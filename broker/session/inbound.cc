@@ -106,10 +106,8 @@ std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
         gate.Authorize(subject, auth::Action::kPublish, topic))) [[unlikely]] {
     return ExplainDenial(topic, subject);
   }
-  std::size_t stored_bytes = publish.payload.size();
-  if (sessions().MayOverrunDisk(stored_bytes)) [[unlikely]]
-    stored_bytes *= std::max<std::size_t>(sessions().publisher().CountShards(topic), 1);
-  if (publish.qos != QoS::k0 && sessions().LacksDiskSpace(stored_bytes, publish.retain)) {
+  if (publish.qos != QoS::k0 &&
+      sessions().LacksDiskSpace(topic, publish.payload.size(), publish.retain)) {
     return Rejection{Reason::kQuotaExceeded, DropReason::kDiskFull,
                      "cannot store the message: the disk is full"};
   }

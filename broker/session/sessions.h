@@ -269,8 +269,12 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] bool disk_full() const noexcept {
     return environment_.disk != nullptr && environment_.disk->full();
   }
-  [[nodiscard]] bool LacksDiskSpace(std::size_t payload_bytes, bool retain) const noexcept {
-    return environment_.disk != nullptr && environment_.disk->Rejects(payload_bytes, retain);
+  [[nodiscard]] bool LacksDiskSpace(std::string_view topic, std::uint64_t bytes, bool retain) {
+    if (bytes != 0 && MayOverrunDisk(bytes + unanswered_.payload_bytes)) [[unlikely]] {
+      bytes += environment_.disk->WeighUnanswered(unanswered_.payload_bytes);
+      bytes *= std::max<std::size_t>(publisher().CountShards(topic), 1);
+    }
+    return environment_.disk != nullptr && environment_.disk->Rejects(bytes, retain);
   }
   [[nodiscard]] bool MayOverrunDisk(std::uint64_t payload_bytes) const noexcept {
     return environment_.disk != nullptr && environment_.disk->MayOverrun(payload_bytes);

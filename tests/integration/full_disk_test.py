@@ -208,6 +208,12 @@ class FreeingSpaceTest(OwnBrokerTest):
         self.await_space()
 
     def test_a_burst_to_every_shard_stops_before_the_reserve(self):
+        self.burst_to_every_shard(publishers=1)
+
+    def test_a_burst_of_many_publishers_stops_before_the_reserve(self):
+        self.burst_to_every_shard(publishers=40)
+
+    def burst_to_every_shard(self, publishers):
         settings = {**self.SETTINGS, "cluster.shards": 16, "mqtt.max_packet_size": "16MiB"}
         self.nodes = [self.start(settings, data_dir=self.make_data_dir())]
         self.device.give_back()
@@ -217,9 +223,10 @@ class FreeingSpaceTest(OwnBrokerTest):
         client = self.enterContext(RawClient(self.nodes[0].port, deadline_s=60))
         large = RANDOM.randbytes(8 * MIB)
         self.assertEqual([client.publish_acked(topic, large).reason for topic in ("t", "other")], [QUOTA_EXCEEDED, 0x10])
-        for _ in range(40):
-            client.publish("t", large[:MIB // 2], qos=1)
-        self.assertEqual({client.expect(PUBACK).reason for _ in range(40)}, {0, QUOTA_EXCEEDED})
+        senders = [self.enterContext(RawClient(self.nodes[0].port, deadline_s=60)) for _ in range(publishers)] * (40 // publishers)
+        for sender in senders:
+            sender.publish("t", large[:MIB // 2], qos=1)
+        self.assertEqual({sender.expect(PUBACK).reason for sender in senders}, {0, QUOTA_EXCEEDED})
         for reader in readers:
             self.ternctl(f"sessions delete {reader}")
         self.await_space()
