@@ -37,6 +37,10 @@ std::shared_ptr<const auth::Identity> MakeIdentity(const config::Bridge& definit
   for (const config::BridgeTopic& rule : definition.topics) {
     const std::string filter = config::MakeIncomingMapping(rule).target_filter;
     if (rule.receives() && filter.starts_with('$')) rules->Add({auth::Access::kWrite, filter});
+    const auto streamed = config::MakeStreamMapping(rule);
+    if (streamed && streamed->target_filter.starts_with('$')) {
+      rules->Add({auth::Access::kWrite, streamed->target_filter});
+    }
   }
   identity->rules = std::move(rules);
   return identity;

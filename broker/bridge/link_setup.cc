@@ -137,6 +137,8 @@ void Link::OnSubscriptionAnswer(mqtt::PacketId id, std::span<const std::uint8_t>
                DescribeReason(reason, {});
     if (reason == mqtt::Reason::kQuotaExceeded) {
       refusal_ += "; raise its limit on subscriptions, or use fewer rules";
+    } else if (filter.qos == mqtt::QoS::k0 && filter.text.starts_with("$queue/")) {
+      refusal_ += "; a rule for a work queue needs qos: 1";
     } else if (reason == mqtt::Reason::kNotAuthorized ||
                reason == mqtt::Reason::kUnspecifiedError) {
       refusal_ += "; check its access rules";

@@ -12,6 +12,7 @@ TopicMap::TopicMap(std::span<const config::BridgeTopic> rules) {
     const auto qos = static_cast<mqtt::QoS>(rule.qos);
     if (rule.sends()) outgoing_.push_back({config::MakeOutgoingMapping(rule), qos});
     if (rule.receives()) incoming_.push_back({config::MakeIncomingMapping(rule), qos});
+    if (const auto mapping = config::MakeStreamMapping(rule)) streamed_.push_back({*mapping, qos});
   }
 }
 
@@ -22,15 +23,17 @@ std::optional<std::string_view> TopicMap::ToRemote(std::string_view local_topic,
 
 std::optional<std::string_view> TopicMap::ToLocal(std::string_view remote_topic,
                                                   std::string& buffer) const {
-  const std::optional<std::string_view> topic = MapTopic(incoming_, remote_topic, buffer);
+  std::optional<std::string_view> topic = MapTopic(incoming_, remote_topic, buffer);
+  if (!topic) topic = MapTopic(streamed_, remote_topic, buffer);
   if (topic && mqtt::IsReservedTopic(*topic)) return std::nullopt;
   return topic;
 }
 
 bool TopicMap::NamesIncomingTopic(std::string_view local_topic) const {
-  return std::ranges::any_of(incoming_, [local_topic](const Mapping& mapping) {
+  const auto names_topic = [local_topic](const Mapping& mapping) {
     return mqtt::Matches(mapping.target_filter, local_topic);
-  });
+  };
+  return std::ranges::any_of(incoming_, names_topic) || std::ranges::any_of(streamed_, names_topic);
 }
 
 std::vector<Filter> TopicMap::LocalFilters() const {

@@ -60,6 +60,7 @@ class TopicMap {
 
   std::vector<Mapping> outgoing_;
   std::vector<Mapping> incoming_;
+  std::vector<Mapping> streamed_;  // for the topics that `incoming_` does not match
 };
 
 }  // namespace tern::bridge

@@ -5,6 +5,7 @@
 
 #include "broker/mqtt/filter_overlap.h"
 #include "broker/mqtt/topic.h"
+#include "broker/streams/subscription.h"
 
 namespace tern::config {
 namespace {
@@ -56,6 +57,17 @@ BridgeMapping MakeOutgoingMapping(const BridgeTopic& rule) {
 
 BridgeMapping MakeIncomingMapping(const BridgeTopic& rule) {
   return MakeMapping(rule.filter, rule.remote_prefix, rule.local_prefix);
+}
+
+std::optional<BridgeMapping> MakeStreamMapping(const BridgeTopic& rule) {
+  const std::string subscription = RemoteFilterOf(rule);
+  if (!rule.receives() || !streams::IsReservedTopic(subscription)) return std::nullopt;
+  const std::size_t slash = subscription.find('/', subscription.find('/') + 1);
+  if (mqtt::HasWildcard(subscription.substr(0, slash))) return std::nullopt;
+  if (slash == std::string::npos) return MakeMapping("#", "", rule.local_prefix);
+  const std::string prefix =
+      rule.remote_prefix.substr(std::min(slash + 1, rule.remote_prefix.size()));
+  return MakeMapping(subscription.substr(slash + 1 + prefix.size()), prefix, rule.local_prefix);
 }
 
 std::optional<std::pair<std::size_t, std::size_t>> FindEchoingRules(const Bridge& bridge) {

@@ -33,6 +33,9 @@ struct BridgeMapping {
 };
 [[nodiscard]] BridgeMapping MakeOutgoingMapping(const BridgeTopic& rule);
 [[nodiscard]] BridgeMapping MakeIncomingMapping(const BridgeTopic& rule);
+// For an incoming rule with $queue/NAME or $stream/NAME, whose deliveries keep their own topics.
+// The mapping above applies too, because other brokers take these for ordinary topics.
+[[nodiscard]] std::optional<BridgeMapping> MakeStreamMapping(const BridgeTopic& rule);
 
 // Finds a sending rule (first) and a receiving rule (second) whose remote filters overlap, as
 // indexes into bridge.topics; a rule with direction `both` pairs with itself. A remote broker that

@@ -43,6 +43,19 @@ TEST_F(TopicMapTest, PrefixesAreSwappedAsPlainText) {
   EXPECT_EQ(map.ToLocal("r/add/a", buffer), "add/a");
 }
 
+TEST_F(TopicMapTest, DeliveriesOfRemoteQueuesAndStreamsKeepTheirTopics) {
+  const TopicMap map = MakeMap({{"heat/#", kIn, 1, "past/", "$stream/log@-1h/plant/"},
+                                {"$queue/jobs", kIn, 1, "todo/"},
+                                {"news", kIn}});
+  EXPECT_EQ(map.ToLocal("plant/heat/7", buffer), "past/heat/7");
+  EXPECT_EQ(map.ToLocal("resize/1", buffer), "todo/resize/1");
+  EXPECT_EQ(map.ToLocal("news", buffer), "news");
+  EXPECT_EQ(map.ToLocal("$queue/jobs", buffer), "todo/$queue/jobs");
+  EXPECT_EQ(map.RemoteFilters().size(), 3U);
+  EXPECT_EQ(MakeMap({{"$queue/jobs/a/#", kIn}, {"$queue/#", kIn}}).ToLocal("b", buffer),
+            std::nullopt);
+}
+
 TEST_F(TopicMapTest, AnEmptyFilterMapsOneTopic) {
   const TopicMap map = MakeMap({{"", kBoth, 0, "shadow", "$aws/things/7/shadow"}});
   EXPECT_EQ(map.ToRemote("shadow", buffer), "$aws/things/7/shadow");
