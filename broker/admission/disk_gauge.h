@@ -30,10 +30,10 @@ class DiskGauge {
   [[nodiscard]] bool MayOverrun(std::uint64_t payload_bytes) const noexcept {
     return payload_bytes * fan_out_ > payload_bytes_max_.load(std::memory_order_relaxed);
   }
-  // What one reactor's unanswered payloads add to the size of the next. They count half, so that
-  // backpressure comes first, and only a crowd of publishers is rejected.
+  // What one reactor's unanswered payloads add to the size of the next. Backpressure, which
+  // MayOverrun() starts, must come before a rejection.
   [[nodiscard]] std::uint64_t WeighUnanswered(std::uint64_t payload_bytes) const noexcept {
-    return payload_bytes * reactors_ / 2;
+    return reactors_ == 1 ? payload_bytes / 2 : payload_bytes;
   }
 
  private:
