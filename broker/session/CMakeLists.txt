@@ -41,6 +41,7 @@ tern_library(tern_session
     sessions_memory.cc
     stream_deliveries.cc
     stream_feed.cc
+    stream_jobs.cc
     stream_router.cc
     stream_subscriptions.cc
     tenant_meter.cc

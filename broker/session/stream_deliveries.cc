@@ -14,6 +14,8 @@ namespace {
 
 // What a durable reader may get again if its node fails.
 constexpr std::uint64_t kSavePositionsMs = 200;
+// The resolution of a queue's ack_timeout.
+constexpr std::uint64_t kCheckJobsMs = 100;
 
 // Writes a user property up to its value, and returns where that begins.
 char* BeginUserProperty(char* to, std::string_view name, std::size_t value_bytes = 0) {
@@ -70,24 +72,28 @@ void StreamSubscriptions::Pump() {
   room -= std::min(room, outbound.outstanding() - static_cast<std::uint32_t>(in_flight_.size()));
   if (!takes_records || outbound.has_backlog()) room = 0;
   for (auto& [number, active] : feeds_) {
-    room -= std::min(room, active.feed.claimed());
+    if (active.subscription == nullptr || holds_lone_job_) active.feed.ReturnUnwritten();
+    room -= MayWriteJob(active.feed) ? std::min(room, active.feed.claimed()) : room;
     if (!active.is_saved && active.save_call == 0) SavePositions(number, active);
-    for (StreamFeed::Item item; active.subscription == nullptr && active.feed.Next(item);) {
-      active.feed.Settle(item.partition, item.job, streams::Outcome::kDenied);
-    }
   }
+  Sessions& sessions = client_.sessions();
+  const std::uint64_t now_ms = sessions.now_ms();
+  std::uint64_t due_ms = streams::kNever;
   std::uint32_t number = last_pulled_;
   for (std::size_t left = feeds_.size(); left > 0; --left) {
     const auto active = FindNextInTurn(feeds_, number);
     number = active->first;
     const std::uint32_t room_before = room;
     std::uint32_t none = 0;
-    active->second.feed.Pull(active->second.subscription != nullptr ? room : none);
+    StreamFeed& feed = active->second.feed;
+    due_ms =
+        std::min(due_ms, feed.Pull(active->second.subscription != nullptr ? room : none, now_ms));
     if (room != room_before) last_pulled_ = number;
+    if (feed.claimed() != 0 && !job_timer_.armed()) sessions.Arm(job_timer_, now_ms + kCheckJobsMs);
   }
-  if (client_.durable_ && !save_timer_.armed()) {
-    client_.sessions().Arm(save_timer_, client_.sessions().now_ms() + kSavePositionsMs);
-  }
+  if (due_ms != streams::kNever) sessions.Arm(pump_timer_, due_ms);
+  if (client_.durable_ && !save_timer_.armed())
+    sessions.Arm(save_timer_, now_ms + kSavePositionsMs);
 }
 
 // The feeds take turns.
@@ -99,7 +105,7 @@ void StreamSubscriptions::WriteRecords() {
     Active& active = next->second;
     if (active.subscription == nullptr || in_flight_.size() == packet_ids_.count ||
         !client_.outbound_.HasRoomForRecord(active.subscription->options.qos) ||
-        !active.feed.Next(item)) {
+        !MayWriteJob(active.feed) || !active.feed.Next(item)) {
       continue;
     }
     Write(next->first, active, item);
@@ -111,6 +117,7 @@ void StreamSubscriptions::Write(std::uint32_t number, Active& active,
                                 const StreamFeed::Item& item) {
   const SubscriptionOptions& options = active.subscription->options;
   const bool is_job = active.feed.is_member();
+  if (is_job && DeclineCopy(active.feed, item)) return;
   mqtt::MessageView message = item.record.message;
   const std::string_view publisher = std::exchange(message.publisher, {});
   if (options.no_local && !is_job &&
@@ -142,9 +149,11 @@ void StreamSubscriptions::Write(std::uint32_t number, Active& active,
   } else if (refusal) {
     client_.outbound_.Drop(*refusal, message);
   } else if (packet_id != 0) {
-    in_flight_.emplace_hint(in_flight_.end(), packet_id,
-                            Sent{number, item.partition, item.job, item.record.position.time_us});
+    const auto sent = in_flight_.emplace_hint(
+        in_flight_.end(), packet_id,
+        Sent{number, item.partition, item.job, item.record.position.time_us});
     ++active.in_flight;
+    if (is_job) BeginJob(active, sent->second, item.page->count != 0);
   }
 }
 
@@ -167,13 +176,7 @@ void StreamSubscriptions::TakePuback(const mqtt::Ack& ack) {
   Active& active = feed->second;
   --active.in_flight;
   if (!active.feed.is_member()) return;
-  streams::Outcome outcome = streams::Outcome::kFinished;
-  if (mqtt::IsError(ack.reason)) {
-    // A shared subscription must not pass a refused message to another member [MQTT-4.8.2-6].
-    const bool is_final = active.is_shared || ack.reason == mqtt::Reason::kPayloadFormatInvalid;
-    outcome = is_final ? streams::Outcome::kRejected : streams::Outcome::kFailed;
-  }
-  active.feed.Settle(sent.partition, sent.job, outcome);
+  FinishJob(active, sent, ack.reason);
   if (active.subscription == nullptr) Detach(feed);
 }
 

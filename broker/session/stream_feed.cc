@@ -10,6 +10,9 @@ namespace {
 // partitions than that, it waits at their ends with reads that return no record.
 constexpr std::size_t kReaderPagesMax = 4;
 constexpr std::uint32_t kReaderPageBytes = 256U << 10U;
+// A partition does not know what a member holds of the others. So a member that has acknowledged
+// nothing for this long asks for one job in each such interval, and idle members come first.
+constexpr std::uint64_t kJobPaceMs = 10;
 
 }  // namespace
 
@@ -19,7 +22,8 @@ StreamFeed::StreamFeed(Setup setup, const streams::Target& target,
       id_(target.queue != nullptr ? target.queue->id : target.stream->id),
       is_member_(target.queue != nullptr),
       filter_(target.filter),
-      partitions_(target.stream->partitions) {
+      partitions_(target.stream->partitions),
+      last_asked_(is_member_ ? setup_.seed % target.stream->partitions : 0) {
   for (std::uint32_t number = 0; number < partitions_.size(); ++number) {
     partitions_[number].shard = target.stream->ShardOf(number, setup_.shards);
     if (is_member_) continue;
@@ -28,15 +32,22 @@ StreamFeed::StreamFeed(Setup setup, const streams::Target& target,
   }
 }
 
-void StreamFeed::TakeReply(const std::shared_ptr<const streams::Reply>& reply) {
+void StreamFeed::TakeReply(const std::shared_ptr<const streams::Reply>& reply,
+                           std::uint64_t now_ms) {
   const auto number = static_cast<std::uint32_t>(reply->id);
   Partition& partition = partitions_.at(number);
   if (reply->is_wakeup) {
+    if (std::ranges::none_of(partitions_, &Partition::may_ask)) next_ask_ms_ = now_ms + kJobPaceMs;
     partition.may_have_jobs = partition.must_call = true;
     return;
   }
   if (is_member_) {
     claimed_ = claimed_ - partition.asked + static_cast<std::uint32_t>(reply->jobs.size());
+    if (reply->jobs.empty()) {
+      next_ask_ms_ = 0;
+    } else {
+      received_ms_ = now_ms;
+    }
   }
   partition.may_have_jobs =
       reply->has_more || (!is_member_ && partitions_.size() <= kReaderPagesMax);
@@ -60,34 +71,54 @@ bool StreamFeed::Next(Item& item) {
   return true;
 }
 
-void StreamFeed::Pull(std::uint32_t& room) {
+std::uint64_t StreamFeed::Pull(std::uint32_t& room, std::uint64_t now_ms) {
+  if (!is_member_) {
+    PullPages();
+    return streams::kNever;
+  }
+  const auto count = static_cast<std::uint32_t>(partitions_.size());
   auto askable =
       static_cast<std::uint32_t>(std::ranges::count_if(partitions_, &Partition::may_ask));
-  const auto count = static_cast<std::uint32_t>(partitions_.size());
-  auto pages =
-      static_cast<std::size_t>(std::ranges::count_if(partitions_, [](const Partition& each) {
-        return !each.rest.empty() || (each.asked != 0 && each.may_have_jobs);
-      }));
+  std::uint32_t wanted = std::min(room, window_.limit() - std::min(window_.limit(), claimed_));
+  const bool is_paced = count > 1 && now_ms >= paced_from_ms_ && wanted != 0 && askable != 0;
+  if (is_paced) {
+    wanted = claimed_ == 0 || now_ms >= next_ask_ms_ ? 1 : 0;
+    if (wanted != 0) next_ask_ms_ = now_ms + kJobPaceMs;
+  }
   // In turn, because the room may not suffice for all.
   for (std::uint32_t step = 0, first = last_asked_ + 1; step < count; ++step) {
     const std::uint32_t number = (first + step) % count;
     Partition& partition = partitions_[number];
     if (partition.rest.empty()) partition.page.reset();
-    if (!is_member_) {
-      if (partition.asked != 0 || !partition.rest.empty()) continue;
-      if (partition.may_have_jobs) {
-        if (pages++ >= kReaderPagesMax) continue;
-        last_asked_ = number;
-      }
-      AskForPage(number);
-    } else if (partition.may_ask() && room != 0 && askable != 0) {
-      AskForJobs(number, (room + askable - 1) / askable);
+    if (partition.may_ask() && wanted != 0 && askable != 0) {
+      AskForJobs(number, (wanted + askable - 1) / askable);
+      wanted -= partition.asked;
       room -= partition.asked;
       --askable;
       last_asked_ = number;
     } else if (partition.must_call) {
       AskForJobs(number, 0);
     }
+  }
+  return is_paced && askable != 0 ? next_ask_ms_ : streams::kNever;
+}
+
+void StreamFeed::PullPages() {
+  const auto count = static_cast<std::uint32_t>(partitions_.size());
+  auto pages =
+      static_cast<std::size_t>(std::ranges::count_if(partitions_, [](const Partition& each) {
+        return !each.rest.empty() || (each.asked != 0 && each.may_have_jobs);
+      }));
+  for (std::uint32_t step = 0, first = last_asked_ + 1; step < count; ++step) {
+    const std::uint32_t number = (first + step) % count;
+    Partition& partition = partitions_[number];
+    if (partition.rest.empty()) partition.page.reset();
+    if (partition.asked != 0 || !partition.rest.empty()) continue;
+    if (partition.may_have_jobs) {
+      if (pages++ >= kReaderPagesMax) continue;
+      last_asked_ = number;
+    }
+    AskForPage(number);
   }
 }
 
@@ -141,6 +172,21 @@ std::vector<std::uint64_t> StreamFeed::ListTimes() const {
 
 void StreamFeed::Settle(std::uint32_t partition, streams::Job job, streams::Outcome outcome) {
   --claimed_;
+  Report(partition, job, outcome);
+}
+
+void StreamFeed::ReturnUnwritten() {
+  for (Item item; is_member_ && Next(item);) {
+    Settle(item.partition, item.job, streams::Outcome::kDenied);
+  }
+}
+
+void StreamFeed::RecordAck(std::uint64_t sent_ms, std::uint32_t depth, std::uint64_t now_ms) {
+  window_.RecordAck(now_ms - sent_ms, depth);
+  paced_from_ms_ = now_ms + kJobPaceMs;
+}
+
+void StreamFeed::Report(std::uint32_t partition, streams::Job job, streams::Outcome outcome) {
   partitions_[partition].results.push_back({job, outcome});
   partitions_[partition].must_call = true;
 }

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/session/job_window.h"
 #include "broker/session/store.h"
 #include "broker/streams/calls.h"
 #include "broker/streams/subscription.h"
@@ -24,6 +25,7 @@ class StreamFeed {
     std::uint32_t number;  // of the feed, on its connection
     std::uint32_t shards;
     std::string client_id;
+    std::uint32_t seed;  // chooses the partition that a member asks first
   };
   // Valid until the next Pull().
   struct Item {
@@ -40,11 +42,12 @@ class StreamFeed {
   [[nodiscard]] static std::uint32_t GetNumber(std::uint64_t call) {
     return static_cast<std::uint32_t>(call >> 32U);
   }
-  void TakeReply(const std::shared_ptr<const streams::Reply>& reply);
+  void TakeReply(const std::shared_ptr<const streams::Reply>& reply, std::uint64_t now_ms);
   // False if it has no record.
   [[nodiscard]] bool Next(Item& item);
   // Asks for further pages, and reports the outcomes. A member takes its jobs off `room`.
-  void Pull(std::uint32_t& room);
+  // Returns when to call it again, or streams::kNever.
+  [[nodiscard]] std::uint64_t Pull(std::uint32_t& room, std::uint64_t now_ms);
   // Reports the outcomes, and cancels its calls.
   void Close();
 
@@ -58,6 +61,17 @@ class StreamFeed {
 
   // Of a member. Each job from Next() needs an outcome.
   void Settle(std::uint32_t partition, streams::Job job, streams::Outcome outcome);
+  // An outcome before the last one, while the client still has the job.
+  void Report(std::uint32_t partition, streams::Job job, streams::Outcome outcome);
+  // Gives back the jobs that Next() has not returned yet.
+  void ReturnUnwritten();
+  void RecordAck(std::uint64_t sent_ms, std::uint32_t depth, std::uint64_t now_ms);
+  [[nodiscard]] JobWindow& window() { return window_; }
+  [[nodiscard]] bool next_runs_alone() const {
+    return !with_records_.empty() && partitions_[with_records_.front()].page->count != 0;
+  }
+  // When it last received jobs.
+  [[nodiscard]] std::uint64_t received_ms() const { return received_ms_; }
   void SetScope(std::string scope);
   // The jobs that it has asked for or got, and not settled.
   [[nodiscard]] std::uint32_t claimed() const { return claimed_; }
@@ -79,6 +93,7 @@ class StreamFeed {
     [[nodiscard]] bool may_ask() const { return asked == 0 && rest.empty() && may_have_jobs; }
   };
 
+  void PullPages();
   void AskForPage(std::uint32_t number);
   void AskForJobs(std::uint32_t number, std::uint32_t room);
   void Call(std::uint32_t partition, decltype(streams::Call::body) body);
@@ -92,6 +107,10 @@ class StreamFeed {
   std::deque<std::uint32_t> with_records_;  // partitions, in the order of their replies
   std::uint32_t last_asked_ = 0;
   std::uint32_t claimed_ = 0;
+  JobWindow window_;
+  std::uint64_t received_ms_ = 0;
+  std::uint64_t paced_from_ms_ = 0;
+  std::uint64_t next_ask_ms_ = 0;  // while it is paced and has jobs
 };
 
 }  // namespace tern::session

@@ -63,13 +63,15 @@ void StreamSubscriptions::Update(StreamSubscription& subscription, std::uint64_t
     }
     if (!is_saved) times_us.assign(target.stream->partitions, start_us);
     StreamFeed feed({sessions.store(), client_.handle(), ++last_number_, catalog->shards(),
-                     std::string(client_.client_id())},
+                     std::string(client_.client_id()), packet_count_},
                     target, times_us);
     active = feeds_.emplace_hint(
         feeds_.end(), last_number_,
         Active{std::move(feed), &subscription, mqtt::IsShared(subscription.text), is_saved});
   }
-  if (target.queue != nullptr) active->second.feed.SetScope(client_.MakeScope(target.filter));
+  if (target.queue == nullptr) return;
+  active->second.feed.SetScope(client_.MakeScope(target.filter));
+  active->second.feed.window().Configure(*target.queue);
 }
 
 StreamSubscriptions::Feeds::iterator StreamSubscriptions::FindFeed(
@@ -94,21 +96,8 @@ void StreamSubscriptions::Detach(Feeds::iterator active) {
 }
 
 void StreamSubscriptions::End(bool is_failure) {
-  // A job that crashes its worker must not take the rest of the window to the dead letters. So only
-  // the oldest one loses an attempt each time, and the others once.
-  const auto newest =
-      static_cast<mqtt::PacketId>(packet_ids_.first + packet_count_ % packet_ids_.count);
-  auto next = in_flight_.upper_bound(newest);
-  bool is_oldest = true;
-  for (std::size_t left = is_failure ? in_flight_.size() : 0; left > 0; --left, ++next) {
-    if (next == in_flight_.end()) next = in_flight_.begin();
-    const Sent& sent = next->second;
-    const auto active = feeds_.find(sent.feed);
-    if (active == feeds_.end() || !active->second.feed.is_member()) continue;
-    if (std::exchange(is_oldest, false) || sent.job.failures == 0) {
-      active->second.feed.Settle(sent.partition, sent.job, streams::Outcome::kConnectionLost);
-    }
-  }
+  if (is_failure && !feeds_.empty()) ReportLostJobs();
+  job_timer_.Cancel();
   for (auto& [number, active] : feeds_) {
     SavePositions(number, active);
     active.feed.Close();
@@ -119,7 +108,7 @@ void StreamSubscriptions::End(bool is_failure) {
 
 void StreamSubscriptions::TakeReply(const std::shared_ptr<const streams::Reply>& reply) {
   if (const auto active = feeds_.find(StreamFeed::GetNumber(reply->id)); active != feeds_.end()) {
-    return active->second.feed.TakeReply(reply);
+    return active->second.feed.TakeReply(reply, client_.sessions().now_ms());
   }
   for (auto& [number, active] : feeds_) {
     if (active.save_call != reply->id) continue;
@@ -156,7 +145,8 @@ void StreamSubscriptions::SavePositions(std::uint32_t number, Active& active) {
        streams::call::SavePositions{active.subscription->text, std::move(times_us)}});
 }
 
-void StreamSubscriptions::OnTimer(net::Timer& timer, std::uint64_t /*now_ms*/) {
+void StreamSubscriptions::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
+  if (&timer == &job_timer_) return CheckJobTimeouts(now_ms);
   if (&timer == &pump_timer_) return client_.PumpStreams();
   for (auto& [number, active] : feeds_) {
     if (active.save_call == 0) SavePositions(number, active);

@@ -1,5 +1,5 @@
 // The subscriptions of one connection that read a stream or belong to a queue, and their deliveries
-// (stream_deliveries.cc).
+// (stream_deliveries.cc, stream_jobs.cc).
 //
 // Each is also an ordinary subscription, which is what stores, limits and lists it. It has a
 // StreamFeed for as long as the catalog has its stream and the client may read that.
@@ -15,7 +15,9 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "broker/mqtt/packets.h"
@@ -68,7 +70,14 @@ class StreamSubscriptions final : private net::TimerOwner {
     std::uint32_t partition;
     streams::Job job;
     std::uint64_t time_us;
+    // The rest is for jobs.
+    std::uint64_t sequence = 0;  // among the connection's jobs, from 1
+    std::uint64_t sent_ms = 0;
+    std::uint64_t started_ms = 0;  // when the worker is taken to have begun it
+    std::uint32_t depth = 0;       // see JobWindow::RecordAck()
+    bool is_revoked = false;       // The queue has it back, but a PUBACK still finishes it.
   };
+  using JobKey = std::tuple<streams::Id, std::uint32_t, std::uint64_t>;  // queue, partition, offset
 
   void Update(StreamSubscription& subscription, std::uint64_t start_us);
   [[nodiscard]] Feeds::iterator FindFeed(const StreamSubscription& subscription);
@@ -80,6 +89,15 @@ class StreamSubscriptions final : private net::TimerOwner {
   void Write(std::uint32_t number, Active& active, const StreamFeed::Item& item);
   [[nodiscard]] mqtt::PacketId TakePacketId();
 
+  [[nodiscard]] bool MayWriteJob(const StreamFeed& feed) const;
+  // Gives the job back if the client has a copy of it.
+  [[nodiscard]] bool DeclineCopy(StreamFeed& feed, const StreamFeed::Item& item);
+  void BeginJob(const Active& active, Sent& sent, bool runs_alone);
+  void FinishJob(Active& active, const Sent& sent, mqtt::Reason reason);
+  void RevokeJob(StreamFeed& feed, Sent& sent);
+  void CheckJobTimeouts(std::uint64_t now_ms);
+  void ReportLostJobs();
+
   Client& client_;
   const PacketIdRange packet_ids_;
   std::map<std::string, StreamSubscription, std::less<>> subscriptions_;
@@ -87,6 +105,13 @@ class StreamSubscriptions final : private net::TimerOwner {
   absl::btree_map<mqtt::PacketId, Sent> in_flight_;
   net::Timer save_timer_{*this};
   net::Timer pump_timer_{*this};
+  net::Timer job_timer_{*this};
+  std::set<JobKey> revoked_;
+  std::uint32_t held_jobs_ = 0;  // in flight, and not revoked
+  bool holds_lone_job_ = false;  // one that must run alone
+  std::uint64_t last_sequence_ = 0;
+  std::uint64_t acked_sequence_ = 0;  // the highest
+  std::uint64_t acked_ms_ = 0;
   std::uint32_t last_number_ = 0;  // of a feed or a save
   std::uint32_t last_written_ = 0;
   std::uint32_t last_pulled_ = 0;

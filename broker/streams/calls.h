@@ -58,6 +58,11 @@ struct Read {
 // From a queue's member, which uses one call ID for a partition until it cancels that. A call with
 // `room` gets a reply with `records`, `jobs` and `message_ms`. Unless that `has_more`, the member
 // waits for a reply that `is_wakeup`, and answers it with a call, even if it has no room.
+// A reply whose `count` is 1 has one job, which must run alone: it may have crashed a worker.
+//
+// Two outcomes mean something even if the job is no longer the member's, as after its own kDenied.
+// kTimedOut: the connection keeps a copy until its next outcome. kConnectionLost: the job was among
+// several that were in flight, and must run alone.
 struct Work {
   struct Result {
     Job job;

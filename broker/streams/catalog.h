@@ -74,6 +74,7 @@ struct Queue {
   bool orders_by_topic = false;
 
   std::uint64_t ack_timeout_ms = 30'000;
+  std::uint32_t prefetch = 0;  // 0: adapts to each member
   std::uint32_t attempts = 5;
   std::uint64_t retry_min_ms = 1000;
   std::uint64_t retry_max_ms = 60'000;

@@ -4,6 +4,7 @@ import datetime
 import importlib.util
 import json
 import os
+import pathlib
 import re
 import subprocess
 import sys
@@ -15,7 +16,8 @@ from raw_client import RawClient
 from support.admin_port import ask
 
 VERSIONS = ("311", "5")
-WINDOW = 32  # mqtt.max_inflight
+WINDOW = 8  # the jobs that a new worker gets
+MANUAL = pathlib.Path(HERE).parents[1] / "deploy/docs/streams.md"
 
 
 def numbers(*bounds):
@@ -207,6 +209,46 @@ class MqttJs(StreamsTest):
         worker = self.start_worker("group", "$share/group/group/#", flaky=[0x80, 0])
         self.assertEqual(self.read_reasons("group", 1), {"group/flaky": "rejected"})
         self.assertEqual(worker.wait_line("group/flaky 1"), ["group/flaky 1"])
+
+
+@unittest.skipIf(importlib.util.find_spec("paho") is None, "not installed: python3-paho-mqtt")
+class WorkersOfTheManual(StreamsTest):
+    """Two workers in each language, with only the port and the queue's name replaced. A payload is "NUMBER SECONDS"."""
+
+    JOBS = {
+        "python": ([sys.executable, "-uc"], "import time\ndef run(job): time.sleep(float(job.split()[1])); print(job.decode())\n"),
+        "js": (["node", "-e"], "async function run (job) {\n"
+               "  await new Promise((resolve) => setTimeout(resolve, `${job}`.split(' ')[1] * 1000)); console.log(`${job}`)\n}\n"),
+    }
+
+    def check_each_job_runs_once(self, count, seconds, **keys):
+        jobs = [f"{number} {seconds}" for number in range(count)]
+        workers = {}
+        for language, (command, definition) in self.JOBS.items():
+            name = f"{language}{count}"
+            self.add_queue(name, partitions=3, **keys)
+            snippet = re.search(f"```{language}\n(.*?)```", MANUAL.read_text(), re.S)[1]
+            source = definition + snippet.replace("1883", str(self.port)).replace("$queue/jobs", f"$queue/{name}")
+            workers[name] = [self.enterContext(Program([*command, source], {"NODE_PATH": installed_modules()})) for _ in range(2)]
+            self.wait_for_queue(name, member_count=2)
+            for topic in range(10):
+                self.publish(f"{name}/{topic}", jobs[topic::10])
+        for name, (first, second) in workers.items():
+            wait_for(lambda: len(first.lines() + second.lines()) >= count, f"the jobs of {name}", 30 + count * seconds, 0.1)
+            self.wait_for_queue(name, finished=count, dead_letters=0)
+            self.assertCountEqual(first.lines() + second.lines(), jobs)
+
+    def test_jobs_of_a_millisecond(self):
+        self.check_each_job_runs_once(500, 0.001)
+
+    def test_jobs_that_wait_longer_than_the_timeout(self):
+        self.check_each_job_runs_once(16, 0.7, ack_timeout="4s")
+
+    def test_slow_jobs_of_2_seconds(self):
+        self.check_each_job_runs_once(70, 2)
+
+    def test_slow_jobs_of_10_seconds(self):
+        self.check_each_job_runs_once(30, 10)
 
 
 if __name__ == "__main__":

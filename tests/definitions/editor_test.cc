@@ -185,6 +185,22 @@ TEST(DefinitionEncoding, OnlyTheNextRevisionTakesEffect) {
   }
 }
 
+TEST(DefinitionEncoding, OnlyAPrefetchNeedsFormat13) {
+  const QueueSpec fixed{.name = "fixed", .filter = "f", .prefetch = 3};
+  Editor upgrading({}, {.allows_prefetch = false});
+  EXPECT_NE(Put(upgrading, fixed).find("format 13"), std::string::npos);
+  EXPECT_NE(ComputeChecksum(fixed), ComputeChecksum(QueueSpec{"fixed", "f"}));
+  Editor editor = MakeExample();
+  EXPECT_EQ(EncodeDefinitions(editor.definitions())[0], 12);
+  EXPECT_EQ(Put(editor, fixed), "");
+  const std::vector<std::uint8_t> bytes = EncodeDefinitions(editor.definitions());
+  EXPECT_EQ(bytes[0], 13);
+  EXPECT_TRUE(IsDefinitionsEntry(bytes));
+  Definitions decoded;
+  ASSERT_TRUE(DecodeDefinitions(bytes, decoded).ok());
+  EXPECT_EQ(MakeSpec(decoded, decoded.queues.rbegin()->second).prefetch, 3U);
+}
+
 TEST(DefinitionEncoding, DamageAndNewerVersionsAreDetected) {
   const Definitions good = MakeExample().definitions();
   std::vector<std::uint8_t> bytes = EncodeDefinitions(good);
@@ -197,7 +213,7 @@ TEST(DefinitionEncoding, DamageAndNewerVersionsAreDetected) {
     incomplete.streams.erase(id);
     EXPECT_FALSE(DecodeDefinitions(EncodeDefinitions(incomplete), decoded).ok());
   }
-  ++bytes[0];
+  bytes[0] = 14;
   EXPECT_EQ(DecodeDefinitions(bytes, decoded).kind(), Status::Kind::kNotSupported);
 }
 

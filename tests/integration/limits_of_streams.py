@@ -65,7 +65,8 @@ def fill_stream_subscriptions(test):
 
 def block_queue(test):
     """Long topics reach the bound with few messages."""
-    test.call("POST", "/queues", {"name": "jobs", "filter": "jobs/#", "partitions": 1, "max_bytes": "64MiB", "ack_timeout": "1h"})
+    test.call("POST", "/queues", {"name": "jobs", "filter": "jobs/#", "partitions": 1, "max_bytes": "64MiB", "ack_timeout": "1h",
+                                  "prefetch": 1000})
     worker, publisher = test.client(props={"receive_maximum": 1000}), test.client()
     worker.subscribe("$queue/jobs", qos=1)
     for unblock in (lambda: acknowledge_numbers(worker, 260), lambda: test.call("POST", "/queues/jobs/purge", {})):

@@ -1,5 +1,8 @@
 // Work queues and their members (G11).
 
+#include <algorithm>
+#include <set>
+
 #include "tests/session/stream_rig.h"
 
 namespace tern::session {
@@ -30,6 +33,7 @@ TEST_F(QueueMember, AStalledOneKeepsOnlyItsWindowUntilTheTimeout) {
   Define(4);
   const Texts all = PublishNumbers("q/", 40, 10);
   Peer& stalled = Join("stalled", "$queue/q", 3);
+  Pass(100);
   const std::vector<Received> held = stalled.TakePublishes();
   ASSERT_THAT(held, SizeIs(3));
   Peer& worker = Join("worker", "$queue/q/q/#", 1);
@@ -104,11 +108,128 @@ TEST_F(QueueMember, OnlyALostConnectionCostsAnAttempt) {
 }
 
 TEST_F(QueueMember, AJobThatCrashesItsWorkersDiesAlone) {
+  Define(4);
+  PublishNumbers("q/", 5, 5);
+  Texts done;
+  for (int life = 0; life < 8; ++life) {
+    Peer& parallel = Join("m", "$queue/q");
+    for (int step = 0; step < 5; ++step) {
+      Pass(100);
+      const std::vector<Received> got = parallel.TakePublishes();
+      if (std::ranges::count(got, "3", &Received::payload) != 0) break;
+      for (const Received& job : got) done.push_back(job.payload);
+      parallel.Acknowledge(got);
+    }
+    parallel.Close();
+  }
+  EXPECT_THAT(done, testing::UnorderedElementsAre("0", "1", "2", "4"));
+  EXPECT_THAT(ReadAll("q.dead"), ElementsAre("3"));
+}
+
+TEST_F(QueueMember, ASlowOneRunsEachJobOnceAndHoldsFewer) {
+  queue().ack_timeout_ms = 1000;
+  Define(4);
+  const Texts all = PublishNumbers("q/", 30, 10);
+  Peer& slow = Join("slow", "$queue/q");
+  std::vector<Received> got;
+  for (std::size_t done = 0; done < all.size(); ++done) {
+    Pass(400);
+    for (const Received& job : slow.TakePublishes()) got.push_back(job);
+    ASSERT_GT(got.size(), done);
+    EXPECT_LE(got.size() - done, done < 15 ? 8U : 3U);
+    slow.Acknowledge({got[done]});
+  }
+  EXPECT_THAT(List(got), UnorderedElementsAreArray(all));
+  EXPECT_EQ(List(got, "ternmq-attempt"), Texts(all.size(), "1"));
+}
+
+TEST_F(QueueMember, SlowJobsDoNotCostAWorkerItsParallelism) {
+  queue().ack_timeout_ms = 1000;
   Define();
-  PublishNumbers("q/", 4);
-  for (int crash = 0; crash < 3; ++crash) Join("m", "$queue/q").Close();
-  EXPECT_THAT(Drain(Join("m", "$queue/q"), "ternmq-attempt"), ElementsAre("2", "2", "2"));
-  EXPECT_THAT(ReadAll("q.dead"), ElementsAre("0"));
+  PublishNumbers("q/", 40);
+  Peer& parallel = Join("m", "$queue/q");
+  for (int round = 0; round < 4; ++round) {
+    Pass(900);
+    const std::vector<Received> got = parallel.TakePublishes();
+    EXPECT_THAT(got, SizeIs(8));
+    parallel.Acknowledge(got);
+  }
+}
+
+TEST_F(QueueMember, AFastOneHoldsMoreUnlessThePrefetchIsFixed) {
+  Define();
+  PublishNumbers("q/", 40);
+  Peer& member = Join("m", "$queue/q");
+  std::vector<Received> got = member.TakePublishes();
+  EXPECT_THAT(got, SizeIs(8));
+  member.Acknowledge(got);
+  got = member.TakePublishes();
+  EXPECT_THAT(got, SizeIs(16));
+  queue().prefetch = 3;
+  Define();
+  member.Acknowledge(got);
+  EXPECT_THAT(member.TakePublishes(), SizeIs(3));
+}
+
+TEST_F(QueueMember, AHungOneLosesItsJobsOnceAndThenItsConnection) {
+  queue().prefetch = 10;
+  Define();
+  PublishNumbers("q/", 3);
+  Peer& hung = Join("hung", "$queue/q");
+  EXPECT_THAT(hung.TakePublishes(), SizeIs(3));
+  queue().ack_timeout_ms = 500;
+  Define();
+  Pass(10'000);
+  EXPECT_THAT(hung.TakePublishes(), IsEmpty());
+  EXPECT_THAT(Drain(Join("other", "$queue/q"), "ternmq-attempt"), ElementsAre("2", "1", "1"));
+  EXPECT_FALSE(hung.closed());
+  Pass(291'000);
+  EXPECT_TRUE(hung.closed());
+}
+
+TEST_F(QueueMember, AParallelOneGoesOnBesideAJobThatHangs) {
+  queue().ack_timeout_ms = 500;
+  Define();
+  PublishNumbers("q/", 1);
+  Peer& member = Join("m", "$queue/q");
+  const std::vector<Received> hanging = member.TakePublishes();
+  Pass(2000);
+  const Texts later = PublishNumbers("q/", 20);
+  EXPECT_EQ(Drain(member), later);
+  member.Ack(mqtt::PacketType::kPuback, hanging.at(0).packet_id, mqtt::Reason::kUnspecifiedError);
+  EXPECT_THAT(Drain(member, "ternmq-attempt"), ElementsAre("2"));
+}
+
+TEST_F(QueueMember, IdleOnesComeFirstInEveryPartition) {
+  Define(8);
+  std::vector<Peer*> members;
+  for (const char* id : {"a", "b", "c", "d"}) members.push_back(&Join(id, "$queue/q"));
+  PublishNumbers("q/", 4, 4);
+  Pass(100);
+  for (Peer* const member : members) EXPECT_THAT(member->TakePublishes(), SizeIs(1));
+}
+
+TEST_F(QueueMember, ThoseThatTakeOneJobAndLeaveServeEveryPartition) {
+  Define(2);
+  PublishNumbers("q/", 80, 10);
+  std::set<char> partitions;
+  for (int i = 0; i < 16; ++i) {
+    Peer& member = Join("m", "$queue/q");
+    partitions.insert(List(member.TakePublishes(), "ternmq-offset").at(0)[0]);
+    member.Send(mqtt::Disconnect());
+  }
+  EXPECT_THAT(partitions, SizeIs(2));
+}
+
+TEST_F(QueueMember, AShorterPauseReachesAJobThatWaits) {
+  queue().retry_min_ms = 60'000;
+  Define();
+  PublishNumbers("q/", 1);
+  Peer& member = Join("m", "$queue/q");
+  Fail(member, "1");
+  queue().retry_min_ms = 10;
+  Define();
+  EXPECT_THAT(Drain(member, "ternmq-attempt"), ElementsAre("2"));
 }
 
 TEST_F(QueueMember, TakesNoJobWhileOtherMessagesFillItsWindow) {
@@ -168,7 +289,7 @@ TEST_F(QueueMember, GetsOnlyWhatItMayReadAndADenialCostsNoAttempt) {
   Peer& member = Join("eu", "$queue/q");
   EXPECT_THAT(Drain(member), ElementsAre("mine"));
   UseAcl("topic read $queue/q\ntopic read q/#\n");
-  EXPECT_EQ(List(member.TakePublishes(), "ternmq-attempt"), Texts(600, "1"));
+  EXPECT_EQ(Drain(member, "ternmq-attempt"), Texts(600, "1"));
 }
 
 TEST_F(QueueMember, ASharedGroupMovesOverAndBack) {

@@ -35,7 +35,12 @@ class StreamRig : public testing::Test {
     rig.Settle();
     Pass(20);
   }
-  void Pass(int ms) { rig.Pass(std::chrono::milliseconds(ms)); }
+  // It begins in small steps, because members pace their calls.
+  void Pass(int ms) {
+    for (int step = 0; step < 10 && ms > 10; ++step, ms -= 10)
+      rig.Pass(std::chrono::milliseconds(10));
+    rig.Pass(std::chrono::milliseconds(ms));
+  }
   void UseAcl(const std::string& rules) {
     auth::AccessSet set;
     set.acl = auth::ParseAcl("topic write #\n" + rules).file;

@@ -96,6 +96,7 @@ class Backup(StreamCase):
         self.assertIn("with 0 records", self.ctl(target, "restore", "--replace"))
         self.assertEqual(len(contents.read("log")), 18)
         contents.await_queue("log-audit", lag_messages=12)
+        contents.post("/queues/log-audit", {"prefetch": 12})
         jobs = take(contents.join("$queue/log-audit"), 12)
         self.assertCountEqual(jobs, [*"abcdef1389", "10", "11"])
         self.assertEqual(get_property(jobs["3"], "ternmq-attempt"), "2")

@@ -129,7 +129,7 @@ class CommonCases:
 
     def test_a_queue_shows_its_members_and_retries_dead_letters(self):
         self.ctl("queue add @ @/# --partitions 2 --max-bytes 1MiB --dead-letters-max-bytes 1MiB --retry-min 250ms")
-        self.ctl("queue set @ --retry-attempts 9 --ack-timeout 1h")
+        self.ctl("queue set @ --retry-attempts 9 --ack-timeout 1h --prefetch 10")
         self.publish(range(10))
         info = self.await_info("/queues/@", lag_messages="10", member_count=0)
         self.assertEqual(info["definition"]["retry"], {"attempts": 9, "min": "250ms", "max": "1m"})

@@ -140,6 +140,9 @@ void BuildQueueGroup(StreamGroupBuilder group) {
   for (CLI::App* const command : {&add, &set}) {
     group.AddKey(*command, "ack_timeout", "DURATION",
                  "Retry a message that is unacknowledged for this long; initially 30s");
+    group.AddKey<std::uint32_t>(
+        *command, "prefetch", "N",
+        "Jobs that a worker holds at a time; initially 0: adapted to its speed");
     group.AddKey<std::uint32_t>(*command, "retry/attempts", "N",
                                 "Failed deliveries that make a dead letter; initially 5");
     group.AddKey(*command, "retry/min", "DURATION",

@@ -131,6 +131,7 @@ Outcome DefinitionService::TryCommit(const Edit& edit, const streams::Catalog& b
   environment.find_tenant = [current = accounts_.source().Get()](std::string_view name) {
     return current->tenants.Find(name);
   };
+  environment.allows_prefetch = node_.store().shared().format.load() >= life::kMembersTimeJobs;
   streams::Editor editor(before.definitions(), std::move(environment));
   if (const auto rejection = edit(editor, files)) return ConvertRejection(*rejection);
   after = editor.definitions();

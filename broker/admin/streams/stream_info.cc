@@ -174,6 +174,8 @@ v1::QueueDefinition ShowDefinition(const streams::Catalog& catalog, const stream
   shown.set_filter(queue.filter);
   shown.set_order(queue.orders_by_topic ? "topic" : "none");
   shown.set_ack_timeout(ShowDefinedDuration(queue.ack_timeout_ms));
+  // Left out by default, so that 0.8 can restore the backup.
+  if (queue.prefetch != 0) shown.set_prefetch(queue.prefetch);
   shown.mutable_retry()->set_attempts(queue.attempts);
   shown.mutable_retry()->set_min(ShowDefinedDuration(queue.retry_min_ms));
   shown.mutable_retry()->set_max(ShowDefinedDuration(queue.retry_max_ms));

@@ -42,6 +42,7 @@ class JobTable {
     std::uint32_t bytes;
     std::uint32_t failures;
     Stage stage = Stage::kBehind;
+    bool runs_alone = false;
     std::int64_t due_ms = 0;
     Offsets* holder = nullptr;                  // the jobs of its member
     std::uint64_t last_connection = 0;          // of its last member

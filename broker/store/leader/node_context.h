@@ -1,6 +1,7 @@
 // The node as the shard leaders of one thread see it. That thread's Store owns it.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -62,6 +63,8 @@ struct SharedByLeaders {
   const std::shared_ptr<const void> backlog_readers = std::make_shared<char>();
   // 1 from the first retained write whose live copies have a version; in a cluster always.
   Gauge has_versioned_writes;
+  std::atomic<directory::FormatVersion> format{
+      directory::kOldestWrittenFormat};  // for the admin API
 };
 
 struct NodeContext {

@@ -10,7 +10,7 @@ namespace {
 // More are opened only for a member that gets none of them.
 constexpr std::size_t kReadyJobsMin = 256;
 constexpr std::size_t kJobsPerPageMax = 512;
-// A denial means that the member's scope was outdated, and the new one is in flight.
+// Keeps a member from getting a job straight back, as while its new scope is in flight.
 constexpr std::int64_t kDeniedPauseMs = 50;
 constexpr std::int64_t kQueueWarningIntervalMs = 60'000;
 
@@ -47,6 +47,17 @@ std::vector<std::uint64_t> ListPageOfOffsets(auto first, auto end) {
 
 void WorkQueue::Define(const streams::Queue& definition) {
   const bool is_new = !is_defined() && context_.state->streams().FindQueue(key_) == nullptr;
+  if (definition.retry_min_ms != definition_.retry_min_ms ||
+      definition.retry_max_ms != definition_.retry_max_ms) {
+    for (const auto& [offset, job] : jobs_.all()) {
+      const bool waits = job.stage == Stage::kPaused || job.stage == Stage::kFailing;
+      if (!waits || job.failures == 0) continue;
+      jobs_.Move(jobs_.Get(offset), job.stage,
+                 job.due_ms - GetRetryPauseMs(definition_, job.failures) +
+                     GetRetryPauseMs(definition, job.failures));
+    }
+    deadline_ms_ = 0;
+  }
   definition_ = definition;
   if (is_new) Restart(definition.starts_at_latest ? streams::kNever : 0, {}, [] {});
 }
@@ -55,8 +66,8 @@ void WorkQueue::Restart(std::uint64_t next_offset, std::vector<streams::Job> job
                         std::function<void()> done) {
   jobs_.EraseBefore(streams::kNever);
   progress_ = Progress();
-  progress_.is_restarting = true;
-  auto resume = Guard(progress_.alive, [this] { progress_.is_restarting = false; });
+  progress_.phase = Phase::kRestarting;
+  auto resume = Guard(progress_.alive, [this] { progress_.phase = Phase::kRecovering; });
   proposals_.Add(StartQueueEntry{key_, definition_.stream, next_offset, std::move(jobs)},
                  BarrierProposal{[resume, done = std::move(done)] {
                    resume();
@@ -66,14 +77,15 @@ void WorkQueue::Restart(std::uint64_t next_offset, std::vector<streams::Job> job
 
 std::int64_t WorkQueue::Run(bool has_all_members) {
   const QueuePosition* const position = context_.state->streams().FindQueue(key_);
-  if (!is_defined() || position == nullptr || progress_.is_restarting) return INT64_MAX;
+  if (!is_defined() || position == nullptr || progress_.phase == Phase::kRestarting)
+    return INT64_MAX;
   if (definition_.is_sink) {
     FindSinkRecord(position->next_offset);
     return INT64_MAX;
   }
-  if (!progress_.is_serving) {
+  if (progress_.phase != Phase::kServing) {
     if (!Recover(*position) || !has_all_members) return INT64_MAX;
-    progress_.is_serving = true;
+    progress_.phase = Phase::kServing;
     for (const auto& [call, work] : std::exchange(early_calls_, {})) {
       work ? Work(call, *work) : RemoveMember(call);
     }
@@ -99,7 +111,7 @@ std::int64_t WorkQueue::Run(bool has_all_members) {
 // ---- Reading ----------------------------------------------------------------------------------
 
 bool WorkQueue::Recover(const QueuePosition& position) {
-  if (progress_.is_reading) return false;
+  if (progress_.opening != Step::kIdle) return false;
   std::vector<std::uint64_t> offsets =
       ListPageOfOffsets(position.jobs.lower_bound(progress_.next_offset), position.jobs.end());
   if (!offsets.empty()) {
@@ -111,9 +123,9 @@ bool WorkQueue::Recover(const QueuePosition& position) {
         if (job != logged.end()) jobs_.Add(record, job->second, definition_.orders_by_topic);
       }
       progress_.next_offset = scan.next().offset;
-      progress_.is_reading = false;
+      progress_.opening = Step::kIdle;
     };
-    progress_.is_reading = true;
+    progress_.opening = Step::kReading;
     pager_.Read({.key = log_key(), .includes_hidden = true}, Guard(progress_.alive, add_jobs),
                 std::move(offsets));
     return false;
@@ -124,22 +136,23 @@ bool WorkQueue::Recover(const QueuePosition& position) {
     if (work && !work->held.empty() && work->held.back().offset >= progress_.next_offset)
       OpenJobs();
   }
-  return !progress_.is_reading;
+  return progress_.opening == Step::kIdle;
 }
 
 void WorkQueue::FindSinkRecord(std::uint64_t offset) {
   std::optional<streams::Position>& known = progress_.sink_record;
   if (offset == log().end().offset) return known.reset();
-  if ((known && known->offset == offset) || std::exchange(progress_.is_reading, true)) return;
+  if ((known && known->offset == offset) || progress_.opening != Step::kIdle) return;
+  progress_.opening = Step::kReading;
   pager_.Read({.key = log_key(), .from = {offset}, .records_max = 0},
               Guard(progress_.alive, [this](const StreamScan& scan) {
                 progress_.sink_record = scan.next();
-                progress_.is_reading = false;
+                progress_.opening = Step::kIdle;
               }));
 }
 
 void WorkQueue::OpenJobs() {
-  if (progress_.is_reading || progress_.next_offset >= log().end().offset) return;
+  if (progress_.opening != Step::kIdle || progress_.next_offset >= log().end().offset) return;
   const auto room = static_cast<std::uint32_t>(std::min(jobs_.GetRoom(), kJobsPerPageMax));
   if (room == 0) {
     if (context_.now_ms < next_warning_ms_) return;
@@ -162,9 +175,9 @@ void WorkQueue::OpenJobs() {
     proposals_.Add(entry, OtherProposal{},
                    is_awaited ? Proposals::Urgency::kNow : Proposals::Urgency::kLazy);
     progress_.next_offset = entry.next_offset;
-    progress_.is_reading = false;
+    progress_.opening = Step::kIdle;
   };
-  progress_.is_reading = true;
+  progress_.opening = Step::kReading;
   pager_.Read({.key = log_key(),
                .from = {progress_.next_offset},
                .filter = definition_.filter,
@@ -178,13 +191,6 @@ void WorkQueue::OpenJobs() {
 void WorkQueue::HandleDueJobs() {
   for (Job* job; (job = jobs_.FindFirstDue()) != nullptr && job->due_ms <= context_.now_ms;) {
     if (job->stage == Stage::kHeld) {
-      if (context_.now_ms >= next_warning_ms_) {
-        next_warning_ms_ = context_.now_ms + kQueueWarningIntervalMs;
-        log::Warn(
-            "a worker did not acknowledge in time; for slow jobs, raise the queue's ack_timeout or "
-            "lower the worker's window",
-            {{"queue", definition_.name}, {"topic", job->topic->first}});
-      }
       Settle(*job, streams::Outcome::kTimedOut);
     } else {
       jobs_.Move(*job, Stage::kReady);
@@ -212,6 +218,11 @@ void WorkQueue::Settle(Job& job, streams::Outcome outcome) {
   if (outcome == Outcome::kDenied) {
     return jobs_.Move(job, Stage::kPaused, context_.now_ms + kDeniedPauseMs);
   }
+  if (outcome == Outcome::kTimedOut && context_.now_ms >= next_warning_ms_) {
+    next_warning_ms_ = context_.now_ms + kQueueWarningIntervalMs;
+    log::Warn("a worker did not acknowledge in time; for slow jobs, raise the queue's ack_timeout",
+              {{"queue", definition_.name}, {"topic", job.topic->first}});
+  }
   if (outcome == Outcome::kRejected || ++job.failures >= definition_.attempts) {
     return Bury(job, NameFailure(outcome));
   }
@@ -229,11 +240,11 @@ void WorkQueue::Bury(Job& job, std::string_view reason) {
 // One entry at a time, so that a busy queue settles many jobs with each.
 void WorkQueue::ProposeSettled() {
   SettleEntry& entry = progress_.settled;
-  if (progress_.is_settling || (entry.finished.empty() && entry.failed.empty())) return;
-  progress_.is_settling = true;
+  if (progress_.settling != Step::kIdle || (entry.finished.empty() && entry.failed.empty())) return;
+  progress_.settling = Step::kCommitting;
   entry.key = key_;
   proposals_.Add(entry, BarrierProposal{Guard(progress_.alive, [this, entry] {
-                   progress_.is_settling = false;
+                   progress_.settling = Step::kIdle;
                    for (const std::uint64_t offset : entry.finished) jobs_.Erase(offset);
                    for (const streams::Job& failed : entry.failed) {
                      Job* const job = jobs_.Find(failed.offset);
@@ -246,7 +257,7 @@ void WorkQueue::ProposeSettled() {
 }
 
 void WorkQueue::ProposeDeadLetters() {
-  if (progress_.is_burying || progress_.buried.empty()) return;
+  if (progress_.burying != Step::kIdle || progress_.buried.empty()) return;
   const auto move_records = [this](const StreamScan& scan) {
     auto& buried = progress_.buried;
     std::vector<std::uint64_t> moved;
@@ -264,12 +275,13 @@ void WorkQueue::ProposeDeadLetters() {
                 {{"queue", definition_.name}, {"topic", record.message.topic}, {"reason", reason}});
     }
     buried.erase(buried.begin(), buried.lower_bound(log().first().offset));
+    progress_.burying = Step::kCommitting;
     appender_.Await(Guard(progress_.alive, [this, moved] {
-      progress_.is_burying = false;
+      progress_.burying = Step::kIdle;
       for (const std::uint64_t offset : moved) jobs_.Erase(offset);
     }));
   };
-  progress_.is_burying = true;
+  progress_.burying = Step::kReading;
   pager_.Read({.key = log_key(), .includes_hidden = true}, Guard(progress_.alive, move_records),
               ListPageOfOffsets(progress_.buried.begin(), progress_.buried.end()));
 }
@@ -287,7 +299,7 @@ streams::QueueStatus WorkQueue::Describe() const {
                               .dead_letters = position.dead_letters,
                               .sink = position.sink};
   if (progress_.sink_record) status.oldest_time_us = progress_.sink_record->time_us;
-  if (progress_.is_serving) {
+  if (progress_.phase == Phase::kServing) {
     status.lag = jobs_.all().size() + end - std::max(progress_.next_offset, position.next_offset);
   }
   if (!jobs_.all().empty()) status.oldest_time_us = jobs_.all().begin()->second.time_us;

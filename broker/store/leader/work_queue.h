@@ -4,6 +4,8 @@
 // Who holds a job is not logged. After a failover the members' nodes report it, and no job is given
 // out until all have done so. A failure or an end takes effect only when it is applied, so attempt
 // numbers and a topic's order survive a failover (G11).
+//
+// A member's node times its jobs, because only it knows those of other partitions and queues.
 
 #pragma once
 
@@ -13,6 +15,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -95,6 +98,8 @@ class WorkQueue {
 
   void ServeMembers();
   void WakeMembers();
+  // How many jobs a member would hold if the backlog went to those with room that hold fewest.
+  [[nodiscard]] std::size_t ComputeShare();
   void Give(Member& member, std::size_t count);
   void Hold(Member& member, Job& job);
   // The member's first ready job from this offset on; null if there is none.
@@ -112,6 +117,18 @@ class WorkQueue {
   // Until it serves; bounded by the members' windows. Empty: the member has left.
   std::vector<std::pair<CallKey, std::optional<streams::call::Work>>> early_calls_;
   JobTable jobs_;
+  // Connection and offset of the jobs that a member has lost but not acknowledged yet; bounded by
+  // the members' windows. A new leader learns of one when the member declines it.
+  std::set<std::pair<std::uint64_t, std::uint64_t>> copies_;
+  std::vector<std::size_t> loads_;  // for ComputeShare(); keeps its memory
+
+  enum class Phase : std::uint8_t {
+    kRestarting,  // Its new position is being logged.
+    kRecovering,  // It reads its open jobs, and waits for the members' nodes.
+    kServing,
+  };
+  // Of an activity that has one page or entry in progress at a time.
+  enum class Step : std::uint8_t { kIdle, kReading, kCommitting };
 
   // What a Restart() forgets.
   struct Progress {
@@ -120,11 +137,10 @@ class WorkQueue {
     SettleEntry settled = {};                               // not proposed yet
     std::map<std::uint64_t, std::string_view> buried = {};  // likewise, with their reasons
     std::optional<streams::Position> sink_record = {};      // the next one
-    bool is_restarting = false;
-    bool is_serving = false;
-    bool is_reading = false;
-    bool is_settling = false;
-    bool is_burying = false;
+    Phase phase = Phase::kRecovering;
+    Step opening = Step::kIdle;
+    Step settling = Step::kIdle;
+    Step burying = Step::kIdle;
   } progress_;
 
   std::pair<std::uint64_t, std::uint64_t> seen_range_;  // of the log, at the last run

@@ -4,6 +4,7 @@
 // and is answered at once. If it got fewer than it asked for, it waits until it is woken.
 
 #include <algorithm>
+#include <numeric>
 
 #include "broker/session/member_scopes.h"
 #include "broker/store/leader/work_queue.h"
@@ -19,7 +20,7 @@ constexpr std::uint32_t kJobBytesMax = 256U << 10U;
 }  // namespace
 
 void WorkQueue::Work(CallKey call, const streams::call::Work& work) {
-  if (!progress_.is_serving) {
+  if (progress_.phase != Phase::kServing) {
     early_calls_.emplace_back(call, work);
     return;
   }
@@ -38,10 +39,16 @@ void WorkQueue::Work(CallKey call, const streams::call::Work& work) {
     }
   }
   for (const auto& [attempt, outcome] : work.results) {
+    if (outcome == streams::Outcome::kTimedOut) {
+      copies_.emplace(call.connection, attempt.offset);
+    } else {
+      copies_.erase({call.connection, attempt.offset});
+    }
     Job* const job = jobs_.Find(attempt.offset);
     if (job == nullptr || job->stage == Stage::kBehind || job->stage == Stage::kClosing) continue;
     // An attempt that has timed out can still finish the job, but not fail a second time.
     const bool is_current = job->holder == &member.held && job->failures == attempt.failures;
+    if (!is_current && outcome == streams::Outcome::kConnectionLost) job->runs_alone = true;
     if (is_current || outcome == streams::Outcome::kFinished) Settle(*job, outcome);
   }
   if (work.room != 0) {
@@ -53,7 +60,7 @@ void WorkQueue::Work(CallKey call, const streams::call::Work& work) {
 }
 
 void WorkQueue::RemoveMember(CallKey call) {
-  if (!progress_.is_serving) {
+  if (progress_.phase != Phase::kServing) {
     early_calls_.emplace_back(call, std::nullopt);
     return;
   }
@@ -63,38 +70,57 @@ void WorkQueue::RemoveMember(CallKey call) {
   const JobTable::Offsets& held = known.mapped()->held;
   while (!held.empty()) jobs_.Move(jobs_.Get(*held.begin()), Stage::kReady);
   members_.erase(known.mapped());
+  copies_.erase(copies_.lower_bound({call.connection, 0}),
+                copies_.upper_bound({call.connection, streams::kNever}));
 }
 
 void WorkQueue::ServeMembers() {
   const std::uint64_t lowest_ready = jobs_.TakeLowestReady();
-  std::size_t with_room = 0;
   for (Member& member : members_) {
     member.denied_before = std::min(member.denied_before, lowest_ready);
     if (member.state == Member::State::kWoken && member.woken_until_ms <= context_.now_ms) {
       member.state = Member::State::kBusy;
     }
-    with_room += member.state != Member::State::kBusy ? 1 : 0;
   }
-  for (auto next = members_.begin(); next != members_.end() && with_room != 0;) {
+  std::optional<std::size_t> share;
+  for (auto next = members_.begin(); next != members_.end();) {
     const auto member = next++;
     if (member->state != Member::State::kAsking) continue;
     // The first one to ask leaves the others their part of a burst.
-    const std::size_t backlog = jobs_.ready().size() + log().end().offset - progress_.next_offset;
+    if (!share) share = ComputeShare();
     const std::size_t held = member->held.size();
-    Give(*member, std::min<std::size_t>(member->room, (backlog + with_room - 1) / with_room));
-    --with_room;
+    Give(*member, std::min<std::size_t>(member->room, *share - std::min(*share, held)));
     if (member->held.size() > held) members_.splice(members_.end(), members_, member);
   }
   WakeMembers();
 }
 
+// The share exceeds the load of a member that can take a ready job, so some member always gets one.
+std::size_t WorkQueue::ComputeShare() {
+  if (jobs_.ready().empty()) return 0;
+  loads_.clear();
+  for (Member& member : members_) {
+    if (member.state == Member::State::kBusy || FindJobFor(member, 0) == nullptr) continue;
+    loads_.push_back(member.held.size());
+  }
+  if (loads_.empty()) return 0;
+  const std::size_t backlog = jobs_.ready().size() + log().end().offset - progress_.next_offset;
+  for (;;) {
+    const std::size_t mean = std::accumulate(loads_.begin(), loads_.end(), backlog) / loads_.size();
+    if (std::erase_if(loads_, [mean](std::size_t load) { return load > mean; }) == 0) {
+      return std::max(mean, std::ranges::min(loads_) + 1);
+    }
+  }
+}
+
 // As many as there are jobs.
 void WorkQueue::WakeMembers() {
+  const std::size_t share = ComputeShare();
   auto woken =
       static_cast<std::size_t>(std::ranges::count(members_, Member::State::kWoken, &Member::state));
   for (Member& member : members_) {
     if (member.state == Member::State::kWaiting && woken < jobs_.ready().size() &&
-        FindJobFor(member, 0) != nullptr) {
+        member.held.size() < share && FindJobFor(member, 0) != nullptr) {
       ++woken;
       member.state = Member::State::kWoken;
       member.woken_until_ms = context_.now_ms + kWakeupTimeoutMs;
@@ -109,9 +135,10 @@ void WorkQueue::WakeMembers() {
 void WorkQueue::Give(Member& member, std::size_t count) {
   std::vector<std::uint64_t> offsets;
   std::uint64_t bytes = 0;
-  for (std::uint64_t from = 0; offsets.size() < count && bytes < kJobBytesMax;) {
+  bool runs_alone = false;
+  for (std::uint64_t from = 0; offsets.size() < count && bytes < kJobBytesMax && !runs_alone;) {
     Job* const job = FindJobFor(member, from);
-    if (job == nullptr) break;
+    if (job == nullptr || (job->runs_alone && !offsets.empty())) break;
     from = job->offset + 1;
     if (job->expires_at_ms <= context_.message_ms) {
       Bury(*job, "expired");
@@ -120,13 +147,14 @@ void WorkQueue::Give(Member& member, std::size_t count) {
     Hold(member, *job);
     offsets.push_back(job->offset);
     bytes += job->bytes;
+    runs_alone = job->runs_alone;
   }
   member.state = offsets.empty() ? Member::State::kWaiting : Member::State::kBusy;
   if (offsets.empty()) return SendStreamReply(context_, member.call);
 
   const bool has_more = offsets.size() == member.room || bytes >= kJobBytesMax;
-  const auto send = [this, &member, has_more](const StreamScan& scan) {
-    streams::Reply reply{.has_more = has_more};
+  const auto send = [this, &member, has_more, runs_alone](const StreamScan& scan) {
+    streams::Reply reply{.has_more = has_more, .count = runs_alone ? 1U : 0U};
     std::string records;
     records.reserve(scan.records().size());
     streams::Record record;
@@ -147,8 +175,11 @@ void WorkQueue::Give(Member& member, std::size_t count) {
 
 void WorkQueue::Hold(Member& member, Job& job) {
   job.last_connection = member.call.connection;
-  jobs_.Move(job, Stage::kHeld,
-             context_.now_ms + static_cast<std::int64_t>(definition_.ack_timeout_ms), &member.held);
+  const std::int64_t due_ms =
+      context_.node.format >= life::kMembersTimeJobs
+          ? INT64_MAX
+          : context_.now_ms + static_cast<std::int64_t>(definition_.ack_timeout_ms);
+  jobs_.Move(job, Stage::kHeld, due_ms, &member.held);
 }
 
 WorkQueue::Job* WorkQueue::FindJobFor(Member& member, std::uint64_t offset) {
@@ -162,10 +193,11 @@ WorkQueue::Job* WorkQueue::FindJobFor(Member& member, std::uint64_t offset) {
       continue;
     }
     is_all_denied = false;
+    if (copies_.contains({member.call.connection, job.offset})) continue;
     // A retry goes elsewhere if it can.
-    const auto could_take = [&job](const Member& other) {
+    const auto could_take = [this, &job](const Member& other) {
       return other.call.connection != job.last_connection && other.state != Member::State::kBusy &&
-             MayRead(other, job);
+             MayRead(other, job) && !copies_.contains({other.call.connection, job.offset});
     };
     if (member.call.connection != job.last_connection ||
         std::ranges::none_of(members_, could_take)) {

@@ -164,7 +164,8 @@ QueueSpec MakeSpec(const Definitions& definitions, const Queue& queue) {
                  .retry_max = MakeDuration(queue.retry_max_ms),
                  .dead_max_age = MakeDuration(dead.max_age_ms),
                  .dead_max_bytes = dead.max_bytes,
-                 .is_sink = queue.is_sink};
+                 .is_sink = queue.is_sink,
+                 .prefetch = queue.prefetch};
   const StreamSpec stream = MakeSpec(definitions.streams.at(queue.stream));
   if (queue.stream == queue.id) {
     spec.partitions = stream.partitions;
@@ -215,6 +216,10 @@ MaybeRejection Editor::Put(const QueueSpec& spec, Mode mode) {
     if (auto rejection = CheckFixedKeys(MakeSpec(definitions_, *old), spec)) return rejection;
   }
   if (auto rejection = CheckSourceStream(definitions_, spec)) return rejection;
+  if (spec.prefetch != 0 && !environment_.allows_prefetch) {
+    return MakeConflict("prefetch",
+                        "needs cluster format 13; upgrade every node, and remove cluster.formats");
+  }
   const Id id = old != nullptr ? old->id : definitions_.last_id + 1;
   const StreamSpec own{spec.name, {spec.filter},  spec.partitions,
                        kNoMaxAge, spec.max_bytes, spec.full};
@@ -227,6 +232,7 @@ MaybeRejection Editor::Put(const QueueSpec& spec, Mode mode) {
                     .starts_at_latest = spec.start == QueueStart::kLatest,
                     .orders_by_topic = spec.order == QueueOrder::kTopic,
                     .ack_timeout_ms = CountMs(spec.ack_timeout),
+                    .prefetch = spec.prefetch,
                     .attempts = spec.attempts,
                     .retry_min_ms = CountMs(spec.retry_min),
                     .retry_max_ms = CountMs(spec.retry_max),

@@ -30,6 +30,7 @@ class Editor {
     std::string disk_node = {};         // the node that has it
     // Returns null for an unknown tenant. If unset, tenants are not checked.
     std::function<const tenancy::Tenant*(std::string_view)> find_tenant = nullptr;
+    bool allows_prefetch = true;  // by the cluster's format
   };
 
   enum class Mode : std::uint8_t {

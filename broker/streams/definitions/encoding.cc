@@ -12,6 +12,8 @@ namespace tern::streams {
 namespace {
 
 constexpr std::uint8_t kDefinitionsVersion = 12;
+// Written only while a queue has a prefetch.
+constexpr std::uint8_t kPrefetchVersion = 13;
 constexpr std::uint8_t kDefinitionsKind = 15;
 
 // These two give the order of the fields, for writing and for reading. A stream's role and filters
@@ -22,10 +24,17 @@ void VisitStreamFields(auto& stream, auto visit) {
         stream.keeps_qos0, stream.is_from_file);
 }
 
-void VisitQueueFields(auto& queue, auto visit) {
+void VisitQueueFields(std::uint8_t version, auto& queue, auto visit) {
   visit(queue.id, queue.name, queue.stream, queue.filter, queue.starts_at_latest,
         queue.orders_by_topic, queue.ack_timeout_ms, queue.attempts, queue.retry_min_ms,
         queue.retry_max_ms, queue.is_from_file, queue.is_sink, queue.is_paused);
+  if (version >= kPrefetchVersion) visit(queue.prefetch);
+}
+
+std::uint8_t ChooseVersion(const Definitions& definitions) {
+  const auto has_prefetch = [](const auto& row) { return row.second.prefetch != 0; };
+  return std::ranges::any_of(definitions.queues, has_prefetch) ? kPrefetchVersion
+                                                               : kDefinitionsVersion;
 }
 
 template <typename Row>
@@ -69,32 +78,34 @@ std::uint32_t ChecksumFields(const auto&... fields) {
 }  // namespace
 
 bool IsDefinitionsEntry(std::span<const std::uint8_t> entry) {
-  return entry.size() >= 2 && entry[0] == kDefinitionsVersion && entry[1] == kDefinitionsKind;
+  return entry.size() >= 2 && (entry[0] == kDefinitionsVersion || entry[0] == kPrefetchVersion) &&
+         entry[1] == kDefinitionsKind;
 }
 
 std::vector<std::uint8_t> EncodeDefinitions(const Definitions& definitions) {
   FieldWriter out;
   const auto write = [&out](const auto&... fields) { PutFields(out, fields...); };
-  write(kDefinitionsVersion, kDefinitionsKind, definitions.revision, definitions.last_id);
+  const std::uint8_t version = ChooseVersion(definitions);
+  write(version, kDefinitionsKind, definitions.revision, definitions.last_id);
   write(static_cast<std::uint32_t>(definitions.streams.size()));
   for (const auto& [id, stream] : definitions.streams) {
     VisitStreamFields(stream, write);
     write(stream.role, stream.filters);
   }
   write(static_cast<std::uint32_t>(definitions.queues.size()));
-  for (const auto& [id, queue] : definitions.queues) VisitQueueFields(queue, write);
+  for (const auto& [id, queue] : definitions.queues) VisitQueueFields(version, queue, write);
   return out.Take();
 }
 
 Status DecodeDefinitions(std::span<const std::uint8_t> bytes, Definitions& definitions) {
   FieldReader in(bytes);
   const auto version = in.Get<std::uint8_t>();
-  if (version > kDefinitionsVersion) {
+  if (version > kPrefetchVersion) {
     return {Status::Kind::kNotSupported,
             "the definitions of streams were written by a newer TernMQ (version " +
                 std::to_string(version) + "); upgrade this node"};
   }
-  in.Demand(version == kDefinitionsVersion && in.Get<std::uint8_t>() == kDefinitionsKind);
+  in.Demand(in.Get<std::uint8_t>() == kDefinitionsKind);
   const auto read = [&in](auto&... fields) { GetFields(in, fields...); };
   definitions = {};
   read(definitions.revision, definitions.last_id);
@@ -108,9 +119,10 @@ Status DecodeDefinitions(std::span<const std::uint8_t> bytes, Definitions& defin
   }
   for (std::uint32_t left = in.GetCount(1); left > 0 && in.ok(); --left) {
     Queue queue;
-    VisitQueueFields(queue, read);
+    VisitQueueFields(version, queue, read);
     AddDecodedRow(in, queue, definitions.last_id, definitions.queues);
   }
+  in.Demand(version == ChooseVersion(definitions));
   if (in.Complete() && AreConsistent(definitions)) return {};
   return {Status::Kind::kCorrupt, "the definitions of streams are corrupted"};
 }
@@ -131,7 +143,8 @@ std::uint32_t ComputeChecksum(const QueueSpec& spec) {
   return ChecksumFields(spec.filter, spec.stream, spec.partitions, spec.max_bytes, spec.full,
                         spec.start, spec.order, ToField(spec.ack_timeout), spec.attempts,
                         ToField(spec.retry_min), ToField(spec.retry_max),
-                        ToField(spec.dead_max_age), spec.dead_max_bytes, spec.is_sink);
+                        ToField(spec.dead_max_age), spec.dead_max_bytes, spec.is_sink) ^
+         spec.prefetch;
 }
 
 }  // namespace tern::streams

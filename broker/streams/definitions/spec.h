@@ -47,6 +47,7 @@ struct QueueSpec {
   std::uint64_t dead_max_bytes = 0;
   bool is_sink = false;  // If so, an empty filter is all of `stream`.
   std::string tenant = {};
+  std::uint32_t prefetch = 0;
 
   bool operator==(const QueueSpec&) const = default;
 };

@@ -312,11 +312,12 @@ class StreamChecker {
   }
 
   // A PUBACK after the timeout finishes the job, although the next attempt is still with a member.
+  // A job that only waited behind the one that timed out has kept its attempt.
   [[nodiscard]] bool MayHaveFinishedLate(const streams::Queue& queue, const StreamDelivery& job,
                                          mqtt::Place place) {
     return std::ranges::any_of(jobs_[queue.id][GetAddress(job)], [&](const StreamDelivery* other) {
-      return other->answer == Answer::kFinished && other->answered < place &&
-             other->attempt < job.attempt &&
+      return other->answer == Answer::kFinished && other->answered < place && other != &job &&
+             other->attempt <= job.attempt &&
              HasTimeoutPassed(queue, other->message, other->room_since, place);
     });
   }

@@ -115,6 +115,7 @@ function renderQueue (queue) {
         ['Dead letters in', streamLink(`${definition.name}.dead`)],
         ['Order', definition.order === 'topic' ? 'per topic' : 'none'],
         ['Acknowledgement timeout', definition.ack_timeout],
+        ['Prefetch', String(definition.prefetch ?? 'adaptive')],
         ['Attempts', `${retry.attempts}, with pauses from ${retry.min} to ${retry.max}`],
         ['Defined by', describeSource(queue)]
       ]))),

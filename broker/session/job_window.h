@@ -1,0 +1,62 @@
+// How many jobs of a queue one member may hold.
+//
+// Jobs should not wait long at a worker. A job's wait is estimated as the time by which it took
+// longer than the fastest one, so slow jobs alone do not cost a worker its parallelism.
+
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+#include "broker/streams/catalog.h"
+
+namespace tern::session {
+
+class JobWindow {
+ public:
+  void Configure(const streams::Queue& queue) {
+    fixed_ = queue.prefetch;
+    timeout_ms_ = queue.ack_timeout_ms;
+  }
+
+  // `depth`: the jobs that the member held after this one's delivery.
+  void RecordAck(std::uint64_t held_ms, std::uint64_t depth) {
+    is_stalled_ = false;
+    const std::uint64_t wait_ms = held_ms - std::min(held_ms, fastest_ms_.value_or(0));
+    fastest_ms_ = std::min(held_ms, fastest_ms_.value_or(held_ms));
+    const std::uint64_t short_ms = timeout_ms_ / 4;
+    const std::uint64_t wait_ms_max = std::min(short_ms, kWaitMsMax);
+    if (wait_ms > wait_ms_max && !is_parallel_) {
+      adaptive_ = static_cast<std::uint32_t>(
+          std::clamp<std::uint64_t>(depth * wait_ms_max / wait_ms, 1, adaptive_));
+    } else if (held_ms * adaptive_ <= short_ms * depth ||
+               (adaptive_ < kInitial && adaptive_ <= depth)) {
+      adaptive_ = std::min<std::uint32_t>(adaptive_ + 1, UINT16_MAX);
+    }
+  }
+  // The member has acknowledged a job out of order.
+  void RecordParallelism() { is_parallel_ = true; }
+  // The member's oldest job has timed out. It may have one more, to show that only that job hangs.
+  void RecordStall() { is_stalled_ = true; }
+
+  [[nodiscard]] std::uint32_t limit() const {
+    const std::uint32_t jobs = fixed_ != 0 ? fixed_ : adaptive_;
+    return is_stalled_ ? std::min(jobs, 2U) : jobs;
+  }
+  [[nodiscard]] std::uint64_t timeout_ms() const { return timeout_ms_; }
+
+ private:
+  static constexpr std::uint32_t kInitial = 8;
+  // PINGRESP waits behind the jobs, and MQTT.js gives up on it after 30 s.
+  static constexpr std::uint64_t kWaitMsMax = 7500;
+
+  std::uint32_t fixed_ = 0;
+  std::uint32_t adaptive_ = kInitial;
+  std::uint64_t timeout_ms_ = 0;
+  std::optional<std::uint64_t> fastest_ms_;
+  bool is_parallel_ = false;
+  bool is_stalled_ = false;
+};
+
+}  // namespace tern::session
