@@ -212,8 +212,8 @@ class MqttJs(StreamsTest):
 
 
 @unittest.skipIf(importlib.util.find_spec("paho") is None, "not installed: python3-paho-mqtt")
-class WorkersOfTheManual(StreamsTest):
-    """Two workers in each language, with only the port and the queue's name replaced. A payload is "NUMBER SECONDS"."""
+class WorkersTest(StreamsTest):
+    """Two of the manual's workers in each language, with another port and queue name. A payload is "NUMBER SECONDS"."""
 
     JOBS = {
         "python": ([sys.executable, "-uc"], "import time\ndef run(job): time.sleep(float(job.split()[1])); print(job.decode())\n"),
@@ -238,16 +238,20 @@ class WorkersOfTheManual(StreamsTest):
             self.wait_for_queue(name, finished=count, dead_letters=0)
             self.assertCountEqual(first.lines() + second.lines(), jobs)
 
+
+class FastWorkers(WorkersTest):
     def test_jobs_of_a_millisecond(self):
         self.check_each_job_runs_once(500, 0.001)
 
     def test_jobs_that_wait_longer_than_the_timeout(self):
         self.check_each_job_runs_once(16, 0.7, ack_timeout="4s")
 
-    def test_slow_jobs_of_2_seconds(self):
+
+class SlowWorkers(WorkersTest):
+    def test_jobs_of_2_seconds(self):
         self.check_each_job_runs_once(70, 2)
 
-    def test_slow_jobs_of_10_seconds(self):
+    def test_jobs_of_10_seconds(self):
         self.check_each_job_runs_once(30, 10)
 
 

@@ -252,7 +252,7 @@ class Install(PageTest):
         self.assert_has_retained(survivor)
         self.assertEqual(re.findall(r"delete pvc (\S+)", survivor.run("cat /tmp/kubectl.calls")),
                          ["data-mqtt-ternmq-1", "data-mqtt-ternmq-2"])
-        pod, chart = survivor.run("cat /tmp/pod.yaml"), (TOP / "helm/ternmq/templates/statefulset.yaml").read_text()
+        pod, chart = survivor.run("cat /tmp/pod.yaml"), (TOP / "helm/ternmq/templates/_broker-pod.tpl").read_text()
         chart += (TOP / "helm/ternmq/values.yaml").read_text()
         self.assertIn("claimName: data-mqtt-ternmq-0", pod)
         for setting in ("runAsUser: 10001", "runAsGroup: 10001", "{name: data, mountPath: /var/lib/ternmq}"):
