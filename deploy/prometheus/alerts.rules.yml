@@ -123,7 +123,7 @@ groups:
         expr: increase(ternmq_auth_reloads_total{result="failed"}[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} failed to reload credential or ACL files"
+          summary: "{{ $labels.instance }} failed to reload its configuration or credentials"
           description: "The previous files remain in use. The log gives the file and line of the error."
 
       - alert: TernmqReconnectStorm

@@ -189,7 +189,8 @@ class Values(unittest.TestCase):
         environment = {**variables(container, ""), "TIMEOUT_SECONDS": "0", "DELAY_SECONDS": "0", "PATH": os.environ["PATH"]}
         self.assertEqual(find(PUBLIC, "Service", environment["UPDATED_PODS"])["spec"]["selector"],
                          find(PUBLIC, "StatefulSet")["spec"]["template"]["metadata"]["labels"])
-        for ready, code, message in ((2, 1, "2 of 3 pods are updated"), (3, 0, "but the rebalance is not")):
+        for ready, code, message in ((0, 1, "0 of 3 pods are updated"), (2, 0, "not rebalancing: 2 of 3"),
+                                     (3, 0, "but the rebalance is not")):
             script = f"getent() {{ seq {ready}; }}; timeout() {{ false; }}\n{container['command'][-1]}"
             done = subprocess.run(["bash", "-c", script], env=environment, capture_output=True, text=True, check=False)
             self.assertEqual(done.returncode, code)

@@ -193,7 +193,7 @@ class InKubernetes(ReleaseTest):
         settings = self.format_values({"config.mqtt.max_inflight": 20, "rebalance.enabled": "true", "rebalance.delaySeconds": 5})
         # Without --wait, the Job starts while the old pods still run.
         self.shown(lambda: self.kubernetes.helm("upgrade", RELEASE, CHART, *settings, "--timeout", "480s", deadline_s=500))
-        self.say(self.kubernetes.kubectl("logs", "-l", "app.kubernetes.io/name=ternmq-rebalance"))
+        self.say(self.kubernetes.kubectl("logs", f"job/{NAME}-rebalance"))  # With one name, an upgrade replaces the last Job.
         nodes = json.loads(self.ternctl(0, "-o", "json", "cluster", "status"))["nodes"]
         self.assertGreaterEqual(min(node["connections"] for node in nodes), 8, nodes)
         self.goes_on(load)

@@ -5,10 +5,17 @@
 # DELAY_SECONDS, RECONNECT_TIMEOUT_SECONDS, TIMEOUT_SECONDS, TOKEN_FILE, and ternctl's TLS variables.
 set -euo pipefail
 
+# If a pod has the new revision already, the upgrade restarts none, so it must not fail for one that is down.
+restarts=yes
+[[ ! $(getent hosts "$UPDATED_PODS") ]] || restarts=no
 reported=
 while mapfile -t pods < <(getent hosts "$UPDATED_PODS") && ((${#pods[@]} < REPLICAS)); do
   progress="${#pods[@]} of $REPLICAS pods are updated and ready"
-  if ((SECONDS >= TIMEOUT_SECONDS)); then
+  [[ $progress == "$reported" ]] || changed=$SECONDS
+  if [[ $restarts == no ]] && ((SECONDS >= changed + 120 || SECONDS >= TIMEOUT_SECONDS)); then
+    echo "not rebalancing: $progress; run ternctl cluster rebalance when all are" >&2
+    exit 0
+  elif ((SECONDS >= TIMEOUT_SECONDS)); then
     echo "cannot rebalance: $progress after $TIMEOUT_SECONDS s; check the pods, or raise rebalance.timeoutSeconds" >&2
     exit 1
   fi

@@ -1,3 +1,9 @@
+{{- /* A Job is immutable, so `kubectl apply` needs another name for another spec. Helm's upgrades use one name, so that each deletes
+a Job that its predecessor left pending, which could otherwise act on outdated values. Dot: a list of root and the spec. */ -}}
+{{- define "ternmq.jobSuffix" -}}
+{{- if not (index . 0).Release.IsUpgrade }}-{{ index . 1 | sha256sum | trunc 6 }}{{ end -}}
+{{- end -}}
+
 {{- /* The spec of a Job that runs files/NAME.sh. Dot: a list of root, NAME, the Job's values and further environment variables. */ -}}
 {{- define "ternmq.jobSpec" -}}
 {{- $name := index . 1 -}}

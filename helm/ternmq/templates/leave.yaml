@@ -7,8 +7,7 @@ and a rollback reuses an old rendering. Argo CD also runs it before the first sy
 apiVersion: batch/v1
 kind: Job
 metadata:
-  # A Job is immutable, so `kubectl apply` needs another name for another spec.
-  name: {{ include "ternmq.fullname" . }}-leave-{{ sha256sum $spec | trunc 6 }}
+  name: {{ include "ternmq.fullname" . }}-leave{{ include "ternmq.jobSuffix" (list . $spec) }}
   labels: {{- include "ternmq.labels" . | nindent 4 }}
   {{- $hook := dict
     "helm.sh/hook" "pre-upgrade,pre-rollback"

@@ -11,7 +11,7 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ include "ternmq.fullname" . | trunc 46 }}-rebalance-{{ sha256sum $spec | trunc 6 }}
+  name: {{ include "ternmq.fullname" . | trunc 46 }}-rebalance{{ include "ternmq.jobSuffix" (list . $spec) }}
   labels: {{- include "ternmq.labels" . | nindent 4 }}
   {{- $hook := dict
     "helm.sh/hook" "post-upgrade,post-rollback"
