@@ -92,6 +92,15 @@ TEST(RebalancePlanner, ConvergesBehindARandomLoadBalancer) {
   }
 }
 
+TEST(RebalancePlanner, DoesNotBlameARandomLoadBalancerForFewClients) {
+  for (std::uint32_t seed = 0; seed < 40; ++seed) {
+    BalancedCluster cluster({0, 20, 21, 21});
+    std::mt19937 random(seed);
+    cluster.choose = [&](auto) { return random() % 4; };
+    EXPECT_EQ(cluster.Run(), State::kDone) << seed;
+  }
+}
+
 TEST(RebalancePlanner, StopsEarlyIfClientsReturnToTheirNodes) {
   for (const std::uint32_t clients : {6U, 300U}) {
     BalancedCluster cluster({0, clients, clients});

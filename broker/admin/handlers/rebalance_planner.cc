@@ -121,8 +121,12 @@ void RebalancePlanner::PlanBatch(std::chrono::milliseconds elapsed) {
       std::min({std::max({kFirstBatchMin, clients_before_batch_ / 100, 2 * batch_size_}),
                 kBatchStepsMax * options_.rate, std::accumulate(quotas.begin(), quotas.end(), 0U)});
   if (batch_size_ == 0 || !CheckProgress()) {
-    if (CountSurplus() > initial_surplus_ / 4) return Stop(kClientsReturn);
-    return Finish("most of the surplus has moved; the load balancer spreads clients no better");
+    // A random load balancer leaves up to about this surplus by chance.
+    const auto noise = static_cast<std::uint32_t>(std::sqrt(CountClients() * nodes_.size()));
+    const std::uint32_t surplus = CountSurplus();
+    if (surplus >= initial_surplus_ || surplus > std::max(initial_surplus_ / 4, noise))
+      return Stop(kClientsReturn);
+    return Finish("the surplus has shrunk; the load balancer spreads clients no better");
   }
   message_ = "disconnecting clients";
   while (pending_.size() < batch_size_) {
