@@ -216,9 +216,11 @@ class WorkersTest(StreamsTest):
     """Two of the manual's workers in each language, with another port and queue name. A payload is "NUMBER SECONDS"."""
 
     JOBS = {
-        "python": ([sys.executable, "-uc"], "import time\ndef run(job): time.sleep(float(job.split()[1])); print(job.decode())\n"),
+        "python": ([sys.executable, "-uc"],
+                   "import time\ndef run(job): time.sleep(float(job.split()[1])); print(job.decode())\n"),
         "js": (["node", "-e"], "async function run (job) {\n"
-               "  await new Promise((resolve) => setTimeout(resolve, `${job}`.split(' ')[1] * 1000)); console.log(`${job}`)\n}\n"),
+               "  await new Promise((resolve) => setTimeout(resolve, `${job}`.split(' ')[1] * 1000))\n"
+               "  console.log(`${job}`)\n}\n"),
     }
 
     def check_each_job_runs_once(self, count, seconds, **keys):
