@@ -146,7 +146,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
   {"mqtt.max_keepalive", [](S& s) -> Field { return &s.mqtt.max_keepalive; }, kPlain, {0, 65'535}, kRestart,
    "Maximum keep alive. Longer values, and a disabled keep alive, are set to it (sent to MQTT 5.0 clients as Server Keep Alive). 0: no maximum."},
   {"mqtt.progress_timeout", [](S& s) -> Field { return &s.mqtt.progress_timeout; }, kPlain, {0, kDayMs}, kRestart,
-   "Disconnect a client that acknowledges none of its in-flight messages for this long. 0: disabled."},
+   "Disconnect a client that acknowledges none of its in-flight messages for this long, or keeps a timed-out job of a work queue. 0: disabled."},
   {"mqtt.output_high_water", [](S& s) -> Field { return &s.mqtt.output_high_water; }, kBytes, {4 * kKiB, 16 * 1024 * kMiB}, kRestart,
    "High-water mark of a connection's output buffer. Above it the broker applies backpressure and drops QoS 0 messages for that client, until the buffer drains to a quarter of the mark."},
   {"mqtt.max_output_bytes", [](S& s) -> Field { return &s.mqtt.max_output_bytes; }, kBytes, {8 * kKiB, 64 * 1024 * kMiB}, kRestart,

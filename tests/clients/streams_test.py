@@ -177,7 +177,7 @@ class Paho(StreamsTest):
         self.publish("stalled/job", numbers(50))
         self.start_worker("stalled", "stall").wait_line("0")
         self.start_worker("stalled").wait_lines(numbers(50), 30)
-        self.wait_for_queue("stalled", finished=50, member_count=2, dead_letters=0)
+        self.wait_for_queue("stalled", finished=50, member_count=2, in_flight=WINDOW, dead_letters=0)
 
 
 @needs("mosquitto_sub")

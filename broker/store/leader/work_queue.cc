@@ -304,7 +304,11 @@ streams::QueueStatus WorkQueue::Describe() const {
   }
   if (!jobs_.all().empty()) status.oldest_time_us = jobs_.all().begin()->second.time_us;
   for (const Member& member : members_) {
-    status.members.push_back({member.client_id, static_cast<std::uint32_t>(member.held.size())});
+    const auto copies =
+        std::distance(copies_.lower_bound({member.call.connection, 0}),
+                      copies_.upper_bound({member.call.connection, streams::kNever}));
+    status.members.push_back(
+        {member.client_id, static_cast<std::uint32_t>(std::ssize(member.held) + copies)});
   }
   return status;
 }
