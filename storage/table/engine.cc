@@ -124,6 +124,9 @@ rocksdb::Options MakeOptions(const Options& options, std::shared_ptr<rocksdb::Ca
   table.cache_index_and_filter_blocks = true;
   table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
   table.partition_filters = true;
+  // With long keys that share a prefix, even the top level is as large as the rows. Pinned, it
+  // would stay in memory beyond the cache's capacity, also after the rows are deleted.
+  table.pin_top_level_index_and_filter = false;
   table.block_size = kBlockBytes;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   table.format_version = 5;

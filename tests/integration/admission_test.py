@@ -287,6 +287,17 @@ class Memory(OwnBrokerTest):
         self.assertLess(broker.peak_rss_bytes() - idle, 300 << 20)
         wait_for(lambda: broker.rss_bytes() - idle < 96 << 20, "memory to be returned", 30)
 
+    def test_long_filters_with_one_prefix_return_their_memory(self):
+        broker = self.start({"node.memory": "128MiB"})
+        idle = broker.anonymous_bytes()
+        with RawClient(broker.port, 5, "long", **DURABLE) as client:
+            for number in range(400):
+                client.subscribe(f"{'x' * 60_000}/{number}", qos=1)
+        wait_for(lambda: broker.metric("ternmq_checkpoint_bytes_total") > 16 << 20, "the filters to be in the tables")
+        self.assertEqual(ask(broker, "DELETE", "/sessions/long")[0], 200)
+        wait_for(lambda: broker.anonymous_bytes() - idle < 32 << 20, "memory to be returned", 30)
+        wait_for(lambda: attempt(broker.port) == 0, "a new client to be accepted")
+
     def test_the_limits_of_a_small_machine_keep_it_open_to_new_clients(self):
         """The settings of "Small machines" in sizing.md, with stalled subscribers and too many retained messages."""
         broker = self.start({"node.memory": "96MiB", "node.threads": 2, "mqtt.max_queued_bytes": "8MiB",
