@@ -531,6 +531,18 @@ class AdminCommands(BrokerTest):
         self.assertEqual(self.ctl("config", "show", "mqt."), (1, "", "ternctl: no key begins with mqt.\n"))
 
 
+class Reload(OwnBrokerTest):
+    def test_a_removed_entry_is_reported_as_not_deleted(self):
+        queues = [{"name": name, "filter": f"{name}/#", "max_bytes": "8MiB"} for name in ("job", "jobs")]
+        broker = self.start({"queues": queues})
+        with open(broker.config_path, encoding="utf-8") as file:
+            config = json.load(file)
+        with open(broker.config_path, "w", encoding="utf-8") as file:
+            json.dump({**config, "queues": queues[1:]}, file)
+        code, out, _ = ternctl("--endpoint", f"127.0.0.1:{broker.admin_port}", "config", "reload")
+        self.assertEqual((code, re.findall(r"(.*) is removed .* not deleted; use ternctl queue delete", out)), (0, ["queue job"]))
+
+
 class Aliases(OwnBrokerTest):
     NAMES = ("storage.dirty_bytes", "storage.young_bytes")
 

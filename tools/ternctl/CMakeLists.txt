@@ -14,7 +14,7 @@ add_executable(ternctl
 target_link_libraries(ternctl PRIVATE
   ternctl_account_import
   tern_options tern_admin_handlers tern_auth tern_config tern_monotonic_waits tern_mqtt tern_node
-  CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto)
+  absl::strings CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto)
 
 target_sources(ternctl PRIVATE explain.cc overview_output.cc stream_commands.cc stream_output.cc stream_read.cc)
 

@@ -1,8 +1,35 @@
 #include "tools/ternctl/reload.h"
 
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_split.h>
+
+#include <set>
+#include <string>
+
 #include "tools/ternctl/text_table.h"
 
 namespace tern::ctl {
+namespace {
+
+// A reload deletes no data, so what a removed entry defined still exists.
+std::string DescribeKeptDefinitions(const Json& change) {
+  std::string kind = change.value("key", "");
+  if (kind != "streams" && kind != "queues" && kind != "sinks" && kind != "tenants") return {};
+  kind.pop_back();
+  const std::set<std::string> remaining = absl::StrSplit(change.value("after", ""), ',');
+  const std::set<std::string> previous =
+      absl::StrSplit(change.value("before", ""), ',', absl::SkipEmpty());
+  std::string text;
+  for (const std::string& name : previous) {
+    if (remaining.contains(name)) continue;
+    absl::StrAppend(&text, kind, " ", Printable(name),
+                    " is removed from the configuration, but is not deleted; use ternctl ", kind,
+                    " delete\n");
+  }
+  return text;
+}
+
+}  // namespace
 
 Answer Reload(const AdminPort& port, Output output) {
   const Json reloaded = port.Ask("POST", "/config/reload", {}, Json::object());
@@ -26,6 +53,7 @@ Answer Reload(const AdminPort& port, Output output) {
         {change.value("key", ""), change.value("before", ""), change.value("after", ""), state});
   }
   if (!changes.empty()) answer.output = table.Take();
+  for (const Json& change : changes) answer.output += DescribeKeptDefinitions(change);
   for (const Json& waiting : reloaded.value("waiting", Json::array())) {
     answer.output += Printable(waiting.get<std::string>()) + "\n";
   }
