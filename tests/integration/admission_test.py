@@ -10,6 +10,7 @@ import time
 from harness import OwnBrokerTest, main, needs, run, ternmq_only, wait_for
 from limit_case import DURABLE, attempt
 from raw_client import PUBACK, RawClient, publish_packet
+from support.admin_port import ask
 from support.broker_process import free_port
 from support.certificates import secure_listener
 
