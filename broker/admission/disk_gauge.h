@@ -15,7 +15,10 @@ class DiskGauge {
   // The deletion of a retained message is always accepted.
   [[nodiscard]] bool Rejects(std::uint64_t payload_bytes, bool retain) const noexcept {
     if (retain && payload_bytes == 0) return false;
-    return full() || payload_bytes > payload_bytes_max_.load(std::memory_order_relaxed);
+    return full() || payload_bytes > payload_bytes_max();
+  }
+  [[nodiscard]] std::uint64_t payload_bytes_max() const noexcept {
+    return payload_bytes_max_.load(std::memory_order_relaxed);
   }
   void LimitPayloads(std::uint64_t bytes) noexcept {
     payload_bytes_max_.store(bytes, std::memory_order_relaxed);
@@ -28,7 +31,7 @@ class DiskGauge {
   }
   // Whether this much on each reactor could overrun the reserve before the disk is sampled as full.
   [[nodiscard]] bool MayOverrun(std::uint64_t payload_bytes) const noexcept {
-    return payload_bytes * fan_out_ > payload_bytes_max_.load(std::memory_order_relaxed);
+    return payload_bytes * fan_out_ > payload_bytes_max();
   }
   // What one reactor's unanswered payloads add to the size of the next. Backpressure, which
   // MayOverrun() starts, must come before a rejection.

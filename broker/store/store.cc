@@ -239,7 +239,9 @@ void Store::RefreshAccess() {
   RequestSweep();
 }
 
-void Store::SetResourcePressure(std::uint64_t reclaim_bytes, bool is_disk_full) {
+void Store::SetResourcePressure(std::uint64_t reclaim_bytes, bool is_disk_full,
+                                std::uint64_t disk_bytes) {
+  node_.disk_share_bytes = disk_bytes / node_.map.shards;
   if (std::exchange(node_.is_disk_full, is_disk_full) != is_disk_full) RequestSweep();
   const std::uint64_t share = reclaim_bytes / node_.map.shards;
   if (std::exchange(node_.reclaim_bytes, share) != share) RequestSweep();

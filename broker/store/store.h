@@ -85,8 +85,9 @@ class Store {
   // change.
   void SetAccess(const auth::Gate& gate);
   // While `reclaim_bytes` is not 0, queues keep no more than that in memory. On a full disk, QoS 0
-  // is not queued.
-  void SetResourcePressure(std::uint64_t reclaim_bytes, bool is_disk_full);
+  // is not queued; otherwise `disk_bytes` of it may wait for the logs.
+  void SetResourcePressure(std::uint64_t reclaim_bytes, bool is_disk_full,
+                           std::uint64_t disk_bytes = UINT64_MAX);
   // Whatever waits to be logged is proposed in the next turn.
   void BeginStop();
 

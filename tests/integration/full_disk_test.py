@@ -288,6 +288,22 @@ class FreeingSpaceTest(OwnBrokerTest):
             self.assertLess(client.publish_acked(topic, retain=True).reason, 0x80)
         self.await_space()
 
+    def test_deferred_retained_messages_stop_before_the_reserve(self):
+        self.nodes = [self.start({**self.SETTINGS, "cluster.shards": 16}, data_dir=self.make_data_dir())]
+        self.subscribe_and_leave("reader")
+        self.fill()
+        client, topics = self.connect(), [f"late/{number}" for number in range(500)]
+        for topic in topics:
+            client.publish(topic, self.PAYLOAD, retain=True)
+            client.ping()
+        wait_for(lambda: self.nodes[0].metric("ternmq_retained_deferred") == len(topics), "the values to stay in memory")
+        self.ternctl("sessions delete reader")
+        wait_for(lambda: self.nodes[0].metric("ternmq_retained_deferred") < len(topics), "some values to be stored", 60)
+        wait_for(lambda: self.nodes[0].metric("ternmq_disk_full") == 1, "them to fill the disk")
+        for topic in topics:
+            self.assertLess(client.publish_acked(topic, retain=True).reason, 0x80)
+        self.await_space()
+
     def test_a_stream_is_deleted_and_a_queue_is_purged(self):
         self.start_node()
         for add, prefix, remove in (("stream add s s/# --max-bytes 40MiB", "s", "stream delete s"),

@@ -61,9 +61,12 @@ class BodyWriter {
   [[nodiscard]] bool ShouldShare(std::size_t bytes, std::size_t queues) const;
   // So much waits that an entry with such a payload should be dropped if nobody waits for it.
   [[nodiscard]] bool IsBacklogged(std::size_t bytes) const {
-    const bool may_be_chunked = bytes > context_.node.options.bodies.chunk_bytes;
-    return (may_be_chunked && context_.bodies.pending_bytes > kBacklogBytesMax) ||
-           held_bytes_ > kBacklogBytesMax;
+    return GetPendingBytes(bytes) > kBacklogBytesMax || held_bytes_ > kBacklogBytesMax ||
+           ExceedsDiskShare(bytes);
+  }
+  [[nodiscard]] bool ExceedsDiskShare(std::size_t bytes) const {
+    return proposals_.waiting_bytes() + held_bytes_ + GetPendingBytes(bytes) >
+           context_.node.disk_share_bytes;
   }
   // False: an entry without a body may go straight to the proposals.
   [[nodiscard]] bool is_holding() const { return !held_.empty(); }
@@ -117,6 +120,11 @@ class BodyWriter {
 
  private:
   static constexpr std::uint64_t kBacklogBytesMax = std::uint64_t{32} << 20U;
+
+  // The bytes of bodies that a payload of this size would wait behind.
+  [[nodiscard]] std::uint64_t GetPendingBytes(std::size_t bytes) const {
+    return bytes > context_.node.options.bodies.chunk_bytes ? context_.bodies.pending_bytes : 0;
+  }
 
   struct Upload {
     BodyId id = 0;

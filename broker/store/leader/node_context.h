@@ -83,6 +83,8 @@ struct NodeContext {
   std::uint64_t queue_memory = UINT64_MAX;  // of all shards
   std::uint64_t reclaim_bytes = 0;  // not 0: memory is short, and a shard keeps at most this much
   bool is_disk_full = false;
+  // How much QoS 0 may wait for the log of each shard without endangering the disk's reserve.
+  std::uint64_t disk_share_bytes = UINT64_MAX;
   bool is_stopping = false;  // nothing waits to be logged any more
   const auth::Gate* gate = nullptr;
   std::shared_ptr<const streams::Catalog> catalog = shared.catalog_source.Get();  // of this turn

@@ -185,6 +185,7 @@ class Proposals {
 
   // So much waits for room in the log that an entry which nobody waits for should be dropped.
   [[nodiscard]] bool is_backlogged() const { return command_bytes_ > kBacklogBytes; }
+  [[nodiscard]] std::size_t waiting_bytes() const { return command_bytes_; }
 
  private:
   static constexpr std::size_t kBacklogBytes = std::size_t{32} << 20U;

@@ -208,7 +208,8 @@ void RetainedWriter::Flush() {
   unlogged_bytes_ = 0;
   unlogged_since_ms_ = context_.now_ms;
   for (std::string& topic : context_.retained.TakeUnlogged()) {
-    if ((!context_.node.is_stopping || context_.node.is_disk_full) && MustDefer(topic)) {
+    const bool lacks_space = context_.node.is_disk_full || body_writer_.ExceedsDiskShare(SIZE_MAX);
+    if ((!context_.node.is_stopping || lacks_space) && MustDefer(topic)) {
       context_.retained.MarkUnlogged(std::move(topic));
     } else {
       LogShown(topic);
