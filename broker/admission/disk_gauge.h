@@ -12,10 +12,22 @@ class DiskGauge {
   [[nodiscard]] bool full() const noexcept { return full_.load(std::memory_order_relaxed); }
   void Set(bool full) noexcept { full_.store(full, std::memory_order_relaxed); }
 
+  // Every node rejects what a full peer would have to replicate (cluster/life/README.md).
+  void SetLimitsCluster(bool limits) noexcept {
+    limits_cluster_.store(limits, std::memory_order_relaxed);
+  }
+  [[nodiscard]] bool limits_cluster() const noexcept {
+    return limits_cluster_.load(std::memory_order_relaxed);
+  }
+  void SetPeerFull(bool full) noexcept { peer_full_.store(full, std::memory_order_relaxed); }
+  [[nodiscard]] bool any_full() const noexcept {
+    return full() || peer_full_.load(std::memory_order_relaxed);
+  }
+
   // The deletion of a retained message is always accepted.
   [[nodiscard]] bool Rejects(std::uint64_t payload_bytes, bool retain) const noexcept {
     if (retain && payload_bytes == 0) return false;
-    return full() || payload_bytes > payload_bytes_max();
+    return any_full() || payload_bytes > payload_bytes_max();
   }
   [[nodiscard]] std::uint64_t payload_bytes_max() const noexcept {
     return payload_bytes_max_.load(std::memory_order_relaxed);
@@ -43,6 +55,8 @@ class DiskGauge {
   std::uint64_t reactors_ = 1;
   std::uint64_t fan_out_ = 1;
   std::atomic<bool> full_{false};
+  std::atomic<bool> limits_cluster_{false};
+  std::atomic<bool> peer_full_{false};
   std::atomic<std::uint64_t> payload_bytes_max_{UINT64_MAX};
 };
 

@@ -48,6 +48,7 @@ void DiskWatch::Look() {
   }
   const std::uint64_t enough = reserve_bytes_ + (gauge_.full() ? free_bytes_min_ / 4 : 0);
   const bool full = device_.stuck() || (free && *free < enough);
+  gauge_.SetLimitsCluster(full && device_.limits_cluster(free.value_or(0)));
   if (full == gauge_.full()) return;
   gauge_.Set(full);
   if (full) {

@@ -33,6 +33,8 @@ class DiskWatch final : private net::TimerOwner {
     std::function<bool()> stuck;                               // something waits for room already
     std::function<std::uint64_t()> working_bytes;              // see DiskPlan::GetWorkingBytes()
     std::function<void()> reclaim;  // called periodically while the disk is full
+    // Asked while the disk is full: whether the other nodes must reject messages too.
+    std::function<bool(std::uint64_t free_bytes)> limits_cluster;
   };
 
   // `home` and `gauge` outlive this. Starts when Begin() is called, before `home` runs or on its

@@ -75,6 +75,7 @@ ClusterNode::ClusterNode(const OpenPort& open_port, Options options, const Membe
                    }} {
   environment_.body_limits = options_.body_limits;
   environment_.placement = options_.placement;
+  environment_.disk_alarm = options_.disk_alarm;
 }
 
 void ClusterNode::AddReactor(net::Reactor& reactor, session::Sessions& sessions) {

@@ -41,6 +41,7 @@ class ClusterNode {
     // nodes, and no disk says that its node has left.
     disk::IoPool* io = nullptr;
     std::function<void()> keep_left;  // there, before this node goes for good
+    life::DiskAlarm disk_alarm;
   };
 
   ClusterNode(const OpenPort& open_port, Options options, const Membership& membership,

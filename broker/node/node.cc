@@ -108,7 +108,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
       hooks_(MakeHookDefinitions(settings, storage.node_name()), settings.mqtt),
       index_(epochs_),
       authority_(settings.auth, std::move(access), nullptr, hooks_.MakeLoginProvider()),
-      peers_(MakePeers(settings, storage)),
+      peers_(MakePeers(settings, storage, disk_)),
       store_({epochs_,
               index_,
               settings.mqtt,
@@ -221,8 +221,12 @@ admission::DiskWatch::Device Node::MakeDiskDevice() {
     store_.PostToAll([](replica::ShardLoop& loop) { loop.hosting().host()->HastenCheckpoint(); });
     storage_.ScheduleCompaction();
   };
+  const auto limits_cluster = [this](std::uint64_t free_bytes) {
+    return serving_ && !peers_->is_drained() && peers_->CheckCatchUp().ok &&
+           storage_.CanDeletingRelieve(free_bytes) && storage_.HasFilledDisk(free_bytes);
+  };
   return {[this] { return storage_.FreeBytes(); }, [this] { return storage_.WaitsForRoom(); },
-          get_working_bytes, reclaim};
+          get_working_bytes, reclaim, limits_cluster};
 }
 
 void Node::MakeDefinitionServices() {
@@ -579,8 +583,11 @@ std::string_view Node::WhyBridgesAreBlocked() {
 admin::Health Node::Ready() const {
   if (!serving_) return {false, "not listening"};
   std::string stall = readiness_->Check();
-  if (std::string reason = peers_->ExplainNotServing(); !reason.empty())
+  if (std::string reason = peers_->ExplainNotServing(); !reason.empty()) {
+    // The cluster refuses its lease to a node that cannot write.
+    if (storage_.WaitsForRoom()) reason.insert(0, "the disk of the data directory is full; ");
     return {false, std::move(reason)};
+  }
   if (!stall.empty()) return {false, std::move(stall)};
   admin::Health catch_up = peers_->CheckCatchUp();
   if (disk_.full()) {

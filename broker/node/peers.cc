@@ -28,7 +28,8 @@ constexpr auto kPollInterval = std::chrono::milliseconds(10);
 // A node that has not deregistered by then is declared down a lease later.
 constexpr int kLeavePollsMax = 300;
 
-ClusterNode::Options MakeClusterOptions(const config::Settings& settings, Storage& storage) {
+ClusterNode::Options MakeClusterOptions(const config::Settings& settings, Storage& storage,
+                                        admission::DiskGauge& disk) {
   ClusterNode::Options options;
   options.body_limits.node_cache_bytes = PlanMemory(settings.node).body_cache_bytes;
   options.keepers = static_cast<std::uint8_t>(settings.cluster.replication_factor);
@@ -41,17 +42,20 @@ ClusterNode::Options MakeClusterOptions(const config::Settings& settings, Storag
   options.question_bytes = FrameBytes(settings) - 64;  // leaves room for the envelope
   options.io = &storage.io();
   options.keep_left = [&storage] { storage.KeepLeft(); };
+  options.disk_alarm = {[&disk] { return disk.limits_cluster(); },
+                        [&disk](bool is_raised) { disk.SetPeerFull(is_raised); }};
   return options;
 }
 
 class ClusterPeers final : public Peers {
  public:
-  ClusterPeers(const config::Settings& settings, Storage& storage, const journal::Boot& boot)
+  ClusterPeers(const config::Settings& settings, Storage& storage, admission::DiskGauge& disk,
+               const journal::Boot& boot)
       : cluster_(
             [&](life::FrontDesk& desk) {
               return OpenClusterPort(settings, *storage.membership(), boot, desk);
             },
-            MakeClusterOptions(settings, storage), *storage.membership(), boot),
+            MakeClusterOptions(settings, storage, disk), *storage.membership(), boot),
         membership_(MakeBootstrapOptions(settings), *storage.membership(),
                     peer::Boot{boot.number, boot.nonce}) {}
 
@@ -221,9 +225,10 @@ std::unique_ptr<admin::Nodes> Peers::AddUserCalls(const CallSources& sources,
   return nullptr;
 }
 
-std::unique_ptr<Peers> MakePeers(const config::Settings& settings, Storage& storage) {
+std::unique_ptr<Peers> MakePeers(const config::Settings& settings, Storage& storage,
+                                 admission::DiskGauge& disk) {
   if (!storage.membership()) return std::make_unique<Peers>();
-  return std::make_unique<ClusterPeers>(settings, storage, storage.data().journal().boot());
+  return std::make_unique<ClusterPeers>(settings, storage, disk, storage.data().journal().boot());
 }
 
 }  // namespace tern::node

@@ -20,6 +20,7 @@
 #include "broker/admin/nodes/nodes.h"
 #include "broker/admin/streams/definition_service.h"
 #include "broker/admin/tenants/tenant_service.h"
+#include "broker/admission/disk_gauge.h"
 #include "broker/config/settings.h"
 #include "broker/net/licence.h"
 #include "broker/node/admin_port.h"
@@ -102,7 +103,8 @@ class Peers {
   virtual void Stop() {}
 };
 
-// Opens the cluster port if `storage` belongs to a cluster. Both arguments outlive the result.
-[[nodiscard]] std::unique_ptr<Peers> MakePeers(const config::Settings& settings, Storage& storage);
+// Opens the cluster port if `storage` belongs to a cluster. The arguments outlive the result.
+[[nodiscard]] std::unique_ptr<Peers> MakePeers(const config::Settings& settings, Storage& storage,
+                                               admission::DiskGauge& disk);
 
 }  // namespace tern::node

@@ -241,6 +241,10 @@ bool Storage::CanDeletingRelieve(std::uint64_t free_bytes) const {
          free_bytes + data_->tables().GetFileBytes() >= plan_.free_bytes_min / 4 * 5;
 }
 
+bool Storage::HasFilledDisk(std::uint64_t free_bytes) const {
+  return free_bytes + 2 * data_->tables().GetFileBytes() >= ReadDiskCapacity(settings_);
+}
+
 void Storage::ScheduleCompaction() {
   disk::IoPool::Task task = [this] { data_->tables().CompactDeletions(); };
   static_cast<void>(io_.TryRun(task));

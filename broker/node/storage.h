@@ -66,6 +66,8 @@ class Storage {
   [[nodiscard]] std::uint64_t GetUsableBytes() const;
   // Any thread. Whether deleting stored data could make a full disk accept publishes again.
   [[nodiscard]] bool CanDeletingRelieve(std::uint64_t free_bytes) const;
+  // Whether the tables are at least half of what the disk holds.
+  [[nodiscard]] bool HasFilledDisk(std::uint64_t free_bytes) const;
   // Any thread. Runs table::Engine::CompactDeletions() on the I/O pool, unless its queue is full.
   void ScheduleCompaction();
 

@@ -267,7 +267,7 @@ class Sessions final : public net::HandlerFactory,
   [[nodiscard]] net::Reactor& reactor() noexcept { return environment_.reactor; }
   // Nothing may be taken that has to be stored.
   [[nodiscard]] bool disk_full() const noexcept {
-    return environment_.disk != nullptr && environment_.disk->full();
+    return environment_.disk != nullptr && environment_.disk->any_full();
   }
   [[nodiscard]] bool LacksDiskSpace(std::string_view topic, std::uint64_t bytes, bool retain) {
     if (bytes != 0 && MayOverrunDisk(bytes + unanswered_.payload_bytes)) [[unlikely]] {

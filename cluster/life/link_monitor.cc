@@ -20,7 +20,10 @@ constexpr std::uint64_t kServingSetProvenMs = 15'000;
 }  // namespace
 
 LinkMonitor::LinkMonitor(const MemberOptions& options, peer::Channel& channel, Post post)
-    : self_(options.GetSelf()), channel_(channel), post_(std::move(post)) {
+    : self_(options.GetSelf()),
+      channel_(channel),
+      post_(std::move(post)),
+      disk_alarm_(options.disk_alarm) {
   states_[self_] = {self_, options.boot.number << 32U};
   for (const peer::Lane lane : kProbedLanes) channel_.SetOwner(lane.kind, this);
 }
@@ -75,7 +78,28 @@ void LinkMonitor::Turn(const DirectoryView& view, const NodeCondition& condition
   if (serving) had_serving_set_ms_ = now_ms_;
   if (!serving || (*serving & ~connectivity_.leased).any()) disturbed_ms_ = now_ms_;
   UpdateQuarantine();
-  for (auto& [name, peer] : peers_) SendProbes(name, peer, has_news);
+  const bool has_alarm_changed = UpdateDiskAlarms();
+  for (auto& [name, peer] : peers_) SendProbes(name, peer, has_news || has_alarm_changed);
+}
+
+bool LinkMonitor::UpdateDiskAlarms() {
+  const auto full = std::ranges::find_if(peers_, [](const auto& peer) {
+    return peer.second.last.has_disk_alarm && peer.second.health.is_good();
+  });
+  if (has_full_peer_ != (full != peers_.end())) {
+    has_full_peer_ = !has_full_peer_;
+    disk_alarm_.on_peers_changed(has_full_peer_);
+    if (has_full_peer_) {
+      log::Warn(
+          "the disk of a peer is full: rejecting QoS 1 and 2 publishes until stored messages are "
+          "consumed or deleted, or its volume is enlarged",
+          {{"peer", full->first}});
+    } else {
+      log::Info("no peer reports a full disk any more");
+    }
+  }
+  const bool is_raised = disk_alarm_.is_raised_here();
+  return std::exchange(has_disk_alarm_, is_raised) != is_raised;
 }
 
 void LinkMonitor::UpdatePeers() {
@@ -216,6 +240,7 @@ void LinkMonitor::SendProbes(const std::string& name, PeerState& peer, bool has_
     send(peer::LaneClass::kMessages, trial_bytes);
   }
   probe.wants_padding = peer.health.wants_padding();
+  probe.has_disk_alarm = has_disk_alarm_;
   probe.is_link_bad = peer.health.is_bad();
   const directory::Node& node = *directory_->nodes().Find(peer.id);
   if (!node.Alive() && node.boot == directory::BootId{peer.boot.number, peer.boot.nonce})

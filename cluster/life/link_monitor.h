@@ -60,11 +60,16 @@ class LinkMonitor final : private peer::Owner {
   void JudgeLinks(LinkState& own);
   void UpdateServingSet(const DirectoryView& view);
   void UpdateQuarantine();
+  // Returns whether this node's own alarm has changed.
+  [[nodiscard]] bool UpdateDiskAlarms();
   void SendProbes(const std::string& name, PeerState& peer, bool has_news);
 
   const NodeId self_;
   peer::Channel& channel_;
   const Post post_;
+  const DiskAlarm disk_alarm_;
+  bool has_disk_alarm_ = false;
+  bool has_full_peer_ = false;
   bool is_active_ = false;
   std::uint64_t clock_ms_ = 0;
   std::uint64_t now_ms_ = 1;  // leaves out the pauses of this process

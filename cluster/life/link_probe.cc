@@ -17,6 +17,7 @@ SharedBytes EncodeLinkProbe(const LinkProbe& probe) {
             std::uint8_t{condition.has_lease}, std::uint8_t{condition.has_hung_disk},
             std::uint8_t{condition.has_hung_thread});
   }
+  if (probe.has_disk_alarm) out.Put(std::uint8_t{1});
   std::vector<std::uint8_t> bytes = out.Take();
   bytes.resize(bytes.size() + probe.padding_bytes);
   return SharedBytes::Copy(bytes);
@@ -43,7 +44,8 @@ std::optional<LinkProbe> DecodeLinkProbe(std::span<const std::uint8_t> bytes) {
     state.unsteady_links = in.Get<std::uint32_t>();
     state.condition = {get_flag(), get_flag(), get_flag()};
   }
-  probe.padding_bytes = in.left();
+  probe.has_disk_alarm = in.left() != 0 && bytes.last(in.left()).front() == 1;
+  probe.padding_bytes = in.left() - (probe.has_disk_alarm ? 1 : 0);
   if (!in.ok()) return std::nullopt;
   return probe;
 }

@@ -44,6 +44,7 @@ struct LinkProbe {
   directory::Incarnation ended;
   std::vector<LinkState> states;
   std::size_t padding_bytes = 0;
+  bool has_disk_alarm = false;
 };
 
 [[nodiscard]] SharedBytes EncodeLinkProbe(const LinkProbe& probe);

@@ -29,6 +29,12 @@ struct DirectorySetting {
 // Returns the next setting that a bootstrapped directory needs before any node may register.
 using GetUpgradeStep = std::function<std::optional<DirectorySetting>(const directory::Directory&)>;
 
+// See README.md, "Full disks". Both are called on the control thread.
+struct DiskAlarm {
+  std::function<bool()> is_raised_here = [] { return false; };
+  std::function<void(bool is_raised)> on_peers_changed = [](bool) {};
+};
+
 struct MemberOptions {
   Record record;
   std::string name;
@@ -40,6 +46,7 @@ struct MemberOptions {
   FrontDesk* desk = nullptr;  // null: no node can join
   PlacementOptions placement = {};
   GetUpgradeStep get_upgrade_step = {};
+  DiskAlarm disk_alarm = {};
 
   [[nodiscard]] NodeId GetSelf() const { return record.IdAt(*record.PlaceOf(name)); }
   // Empty if neither the directory nor the bootstrap record has the node.

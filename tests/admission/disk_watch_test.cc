@@ -22,11 +22,12 @@ class DiskWatchTest : public testing::Test {
   std::optional<std::uint64_t> free_bytes_;
   bool stuck_ = false;
   std::uint64_t working_bytes_ = 0;
-  DiskWatch watch_{loop_,
-                   1000,
-                   gauge_,
-                   {[this] { return free_bytes_; }, [this] { return stuck_; },
-                    [this] { return working_bytes_; }, [] {}}};
+  DiskWatch watch_{
+      loop_,
+      1000,
+      gauge_,
+      {[this] { return free_bytes_; }, [this] { return stuck_; }, [this] { return working_bytes_; },
+       [] {}, [](std::uint64_t free_bytes) { return free_bytes > 100; }}};
 };
 
 TEST_F(DiskWatchTest, FullBelowTheMarkUntilThereIsAQuarterMore) {
@@ -37,6 +38,13 @@ TEST_F(DiskWatchTest, FullBelowTheMarkUntilThereIsAQuarterMore) {
   EXPECT_FALSE(FullWith(1000));
   EXPECT_EQ(watch_.times_full().Value(), 1u);
   EXPECT_EQ(watch_.free_bytes().Value(), 1000);
+}
+
+TEST_F(DiskWatchTest, LimitsTheClusterOnlyWhileItIsFullAndTheDeviceSaysSo) {
+  for (const std::uint64_t free_bytes : {2000U, 500U, 50U, 500U, 2000U}) {
+    FullWith(free_bytes);
+    EXPECT_EQ(gauge_.limits_cluster(), free_bytes == 500);
+  }
 }
 
 TEST_F(DiskWatchTest, ReservesWhatFreeingSpaceNeeds) {

@@ -207,6 +207,31 @@ class FreeingSpaceTest(OwnBrokerTest):
             reader.ack(PUBACK, reader.expect_publish(self.PAYLOAD, topic=topic).packet_id)
         self.await_space()
 
+    def test_the_smallest_disk_limits_the_cluster_unless_other_files_fill_it(self):
+        cluster = Cluster(3, {**self.SETTINGS, "storage.checkpoint_interval": "1s"})
+        device = Device(self, "128m")
+        cluster[2].data_dir = os.path.join(device.path, "data")
+        self.nodes = self.enterContext(cluster)
+        client = self.connect()
+        self.subscribe_and_leave("reader")
+        device.fill(leave=12 * MIB)
+        await_problems(self.nodes[0], {("disk_full", cluster[2].settings["node.name"])})
+        self.assertEqual(client.publish_acked("t", "x").reason, 0)
+        device.give_back()
+        self.await_space()
+
+        self.fill()
+        self.nodes[0].await_lines("the disk of a peer is full")
+        self.assertIn("the disk of another node is full", self.ternctl("explain --topic t/1 --qos 1"))
+        self.ternctl("sessions delete reader")
+        self.await_space()
+
+        self.subscribe_and_leave("reader")
+        self.fill()
+        cluster[2].kill()
+        self.nodes = [cluster[0], cluster[1]]
+        self.await_space()
+
     def test_a_burst_to_every_shard_stops_before_the_reserve(self):
         self.burst_to_every_shard(publishers=1)
 

@@ -143,6 +143,16 @@ TEST_F(LinkHealthTest, ABadLinkReturnsOnlyWhenItsPausesHaveEnded) {
   EXPECT_TRUE(health.is_good());
 }
 
+TEST(LinkProbeTest, HasADiskAlarmBeforeItsPadding) {
+  std::vector<std::uint8_t> bytes(30);
+  EXPECT_FALSE(DecodeLinkProbe(bytes).value().has_disk_alarm);
+  bytes[27] = 1;
+  const LinkProbe probe = DecodeLinkProbe(bytes).value();
+  EXPECT_TRUE(probe.has_disk_alarm);
+  EXPECT_EQ(probe.padding_bytes, 2U);
+  EXPECT_TRUE(std::ranges::equal(EncodeLinkProbe(probe).bytes(), bytes));
+}
+
 TEST(LinkProbeTest, HasTheDocumentedBytes) {
   const std::vector<std::uint8_t> bytes{1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 1, 0, 3,
                                         0, 0, 0, 0, 0, 0, 0, 1, 4, 0, 0, 0, 0, 0, 0, 0, 5, 0, 0,

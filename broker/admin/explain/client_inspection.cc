@@ -148,7 +148,8 @@ v1::ClientReport InspectConnection(NodeCalls& node, session::Sessions& sessions,
   WriteClientRow(node, *facts, *report.mutable_connection());
   WriteRights(node, sessions.gate(), *client->GetIdentity(), request.topic(), report);
   if (report.may_publish().allowed() && request.qos() != 0 && sessions.disk_full()) {
-    DenyAccess("the disk of its node is full, so only QoS 0 is accepted",
+    const std::string owner = node.disk().full() ? "its" : "another";
+    DenyAccess("the disk of " + owner + " node is full, so only QoS 0 is accepted",
                *report.mutable_may_publish());
   }
   if (report.may_publish().allowed() && request.qos() != 0 &&

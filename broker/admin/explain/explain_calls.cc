@@ -305,7 +305,8 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sour
   }
   // A named publisher is judged on its own node.
   if (query.qos() > 0 && query.from().empty() && node.disk_full()) {
-    response.set_refusal("the disk of node " + node.name() + " is full, so only QoS 0 is accepted");
+    const std::string owner = node.disk().full() ? "node " + node.name() : "another node";
+    response.set_refusal("the disk of " + owner + " is full, so only QoS 0 is accepted");
   }
   // Hooks see the topic as its publisher wrote it.
   const bool is_from_global =

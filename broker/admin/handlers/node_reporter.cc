@@ -172,7 +172,7 @@ v1::NodeFindings NodeReporter::FindProblems(
   NodeFacts facts;
   facts.node = name();
   facts.now_s = std::time(nullptr);
-  facts.is_disk_full = sources_.calls.disk_full();
+  facts.is_disk_full = sources_.calls.disk().full();
   facts.memory_bytes = ReadUnsigned(memory_.used_bytes());
   facts.memory_budget_bytes = memory_.budget_bytes();
   facts.bridge_queues = std::move(bridge_queues);

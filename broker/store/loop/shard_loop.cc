@@ -85,7 +85,7 @@ bool ShardLoop::OnTurn(std::uint64_t now_ms) {
 void ShardLoop::ApplyResourcePressure() {
   if (memory_ == nullptr) return;
   const std::uint64_t reclaim_bytes = memory_->reclaim_bytes();
-  store_.SetResourcePressure(reclaim_bytes, disk_->full(), disk_->payload_bytes_max());
+  store_.SetResourcePressure(reclaim_bytes, disk_->any_full(), disk_->payload_bytes_max());
   hosting_->host()->SetReclaimBytes(reclaim_bytes);
 }
 

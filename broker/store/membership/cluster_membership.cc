@@ -72,7 +72,8 @@ std::unique_ptr<ControlLoop> MakeControlLoop(const ClusterEnvironment& environme
                           environment.formats,
                           environment.desk,
                           environment.placement,
-                          GetDirectoryUpgradeStep},
+                          GetDirectoryUpgradeStep,
+                          environment.disk_alarm},
       ControlLoop::Environment{environment.channel, environment.licence, environment.on_lease,
                                std::move(wake_store),
                                life::ShardRange(environment.record.shards, loops), options});

@@ -62,6 +62,7 @@ struct ClusterEnvironment {
   std::function<void(const std::string& address, std::function<void()> ended)> find_end;
   BodyLimits body_limits = {};
   life::PlacementOptions placement = {};
+  life::DiskAlarm disk_alarm = {};
 };
 
 [[nodiscard]] std::unique_ptr<ControlLoop> MakeControlLoop(
