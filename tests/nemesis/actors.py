@@ -144,7 +144,7 @@ class Prober(Client):
         elif self.settled() and self.voice.state == UP:
             if self._sent is None and not self.world.draining:
                 self._sent, self._at = self.voice.publish(next(iter(self.filters)), 1), now
-            elif self._sent and now - max(self._at, self.voice.up_at) > self.PATIENCE_S * SLOWNESS + self.world.outage_s:
+            elif self._sent and now - max(self._at, self.voice.repeated_at) > self.PATIENCE_S * SLOWNESS + self.world.outage_s:
                 self._tell("vain", self._sent)
                 self.drop()
 
@@ -177,11 +177,11 @@ class Voice(Client):
     def __init__(self, world, name, prober):
         super().__init__(world, name)
         self._prober = prober
-        self.up_at = 0.0
+        self.repeated_at = 0.0
 
     def on_up(self):
-        super().on_up()
-        self.up_at = self.world.now()
+        if self.flow:
+            self.repeated_at = self.world.now()
 
     def act(self, now):
         super().act(now)
