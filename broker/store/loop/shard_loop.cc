@@ -85,7 +85,8 @@ bool ShardLoop::OnTurn(std::uint64_t now_ms) {
 void ShardLoop::ApplyResourcePressure() {
   if (memory_ == nullptr) return;
   const std::uint64_t reclaim_bytes = memory_->reclaim_bytes();
-  store_.SetResourcePressure(reclaim_bytes, disk_->any_full(), disk_->payload_bytes_max());
+  // Publishes of QoS 1 may be taking their part of the reserve at the same time.
+  store_.SetResourcePressure(reclaim_bytes, disk_->any_full(), disk_->payload_bytes_max() / 4);
   hosting_->host()->SetReclaimBytes(reclaim_bytes);
 }
 
