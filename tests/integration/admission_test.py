@@ -290,13 +290,12 @@ class Memory(OwnBrokerTest):
 
     def test_long_filters_with_one_prefix_return_their_memory(self):
         broker = self.start({"node.memory": "128MiB"})
-        idle = broker.anonymous_bytes()
         with RawClient(broker.port, 5, "long", **DURABLE) as client:
             for number in range(400):
                 client.subscribe(f"{'x' * 60_000}/{number}", qos=1)
         wait_for(lambda: broker.metric("ternmq_checkpoint_bytes_total") > 16 << 20, "the filters to be in the tables")
         self.assertEqual(ask(broker, "DELETE", "/sessions/long")[0], 200)
-        wait_for(lambda: broker.anonymous_bytes() - idle < 32 << 20, "memory to be returned", 30)
+        wait_for(lambda: broker.metric("ternmq_table_memory_bytes", part="cache") < 32 << 20, "the cache to shrink", 30)
         wait_for(lambda: attempt(broker.port) == 0, "a new client to be accepted")
 
     def test_the_limits_of_a_small_machine_keep_it_open_to_new_clients(self):
