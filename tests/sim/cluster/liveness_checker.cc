@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "broker/store/protocol/shard_map.h"
+#include "cluster/raft/describe.h"
+#include "storage/base/log.h"
 
 namespace tern::sim::cluster {
 namespace {
@@ -29,6 +31,34 @@ void LivenessChecker::Step() {
   for (std::size_t place = 0; place < count(); ++place) {
     if (At(place) != nullptr && At(place)->member().view().applied > newest_.applied)
       newest_ = At(place)->member().view();
+  }
+  if (log::Enabled(log::Level::kInfo)) LogChanges();
+}
+
+// Sets list node numbers. Each Raft group shows the initial of its role, and its term.
+void LivenessChecker::LogChanges() {
+  const auto list = [](const directory::NodeSet& nodes) {
+    std::string text;
+    for (std::size_t place = 0; place < nodes.size(); ++place) {
+      if (nodes[place]) text += std::to_string(place);
+    }
+    return text;
+  };
+  for (std::size_t place = 0; place < count(); ++place) {
+    if (At(place) == nullptr) continue;
+    const life::Connectivity& links = At(place)->member().view().connectivity;
+    std::string state = std::string(IsReady(place) ? "ready" : "unready") +
+                        " serving:" + list(links.serving_set.value_or(0)) +
+                        " bad:" + list(links.bad_links) + " hung:" + list(links.hung_disks);
+    for (std::uint64_t group = 0; group <= shards_; ++group) {
+      const raft::Status status = At(place)->GetGroup(raft::GroupId(group)).core().GetStatus();
+      state.append(" ")
+          .append(raft::Describe(status), 0, 1)
+          .append(std::to_string(status.term.raw()));
+      if (status.transfer_to) state += '>';
+    }
+    if (std::exchange(logged_[place], state) == state) continue;
+    log::Info("state", {{"ms", now_ / kMillisecond}, {"node", NameOf(place)}, {"is", state}});
   }
 }
 

@@ -33,6 +33,7 @@ class LivenessChecker : public Nodes {
     Micros since = 0;  // when the node was last unready, or its first unanswered canary was due
   };
 
+  void LogChanges();
   void StepUntil(const std::string& what, const std::function<bool()>& holds);
   [[nodiscard]] bool IsReady(std::size_t place) const;
   [[nodiscard]] bool HoldsEveryQuorum(const std::vector<bool>& is_in_core) const;
@@ -46,6 +47,7 @@ class LivenessChecker : public Nodes {
   Rng draws_;
   const std::uint16_t shards_;
   life::DirectoryView newest_;  // of any node so far
+  std::vector<std::string> logged_ = std::vector<std::string>(count());
   std::uint64_t canaries_ = 0;
   std::vector<mqtt::Verdict> verdicts_;
 };

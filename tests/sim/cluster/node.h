@@ -180,6 +180,7 @@ class Node {
       return (loop->cluster()->transfers().compared().*member).Value() != 0;
     });
   }
+  [[nodiscard]] group::HostedGroup& GetGroup(raft::GroupId group) const;
 
  private:
   // A process that is gone turns on without time and disk until its parts have come apart.
@@ -193,7 +194,6 @@ class Node {
   [[nodiscard]] group::Host& directory_host() const {
     return *store_->first().cluster()->control().hosting().host();
   }
-  [[nodiscard]] group::HostedGroup& GetGroup(raft::GroupId group) const;
   void LogLastState() const;
   void TurnLoopsAndReactors();
   void TurnLoop(replica::ShardLoop& loop);
