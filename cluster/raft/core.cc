@@ -47,6 +47,7 @@ void Core::CollectMemberships(const Recovered& recovered) {
 
 void Core::Tick() {
   if (halt_ || quiet_) return;
+  if (!outstanding_.empty()) ++unsynced_ticks_;
   if (role_ == Role::kLeader) {
     TickLeader();
   } else {

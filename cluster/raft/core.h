@@ -181,6 +181,9 @@ class Core {
   // core_election.cc
   void TickFollower();
   [[nodiscard]] bool MayCampaign() const;
+  // A pre-vote needs no disk, but the vote that it promises does. So a replica whose disk hangs
+  // neither asks for one nor grants one: it would only start elections that nobody can win.
+  [[nodiscard]] bool IsDiskStalled() const { return unsynced_ticks_ >= config_.election_ticks; }
   [[nodiscard]] bool InLease() const;
   void StartPreVote();
   void StartElection(bool transfer);
@@ -268,6 +271,7 @@ class Core {
   HardState stored_;  // as handed out last
   std::optional<SnapshotMeta> restore_;
   std::deque<Outstanding> outstanding_;
+  std::uint64_t unsynced_ticks_ = 0;  // for which the first of them has been awaited
   StoreNumber last_store_;
   std::vector<ReadId> aborted_reads_;
   Ready::Office told_;

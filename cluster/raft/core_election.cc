@@ -31,9 +31,10 @@ bool Core::InLease() const {
 
 void Core::StartPreVote() {
   if (IsPlanted(Fault::kNoPreVote)) return StartElection(false);
-  role_ = Role::kPreCandidate;
   leader_ = kNoReplica;
   timer_.Draw();
+  if (IsDiskStalled()) return;
+  role_ = Role::kPreCandidate;
   tally_.Clear();
   if (history_.Latest().IsVoter(config_.self)) tally_.Record(config_.self, true);
   AskForVotes(MessageType::kPreVote, term_.Next(), false);
@@ -72,6 +73,7 @@ void Core::AskForVotes(MessageType type, Term term, bool transfer) {
 
 void Core::OnVoteRequest(const Message& message) {
   const bool pre = message.type == MessageType::kPreVote;
+  if (pre && IsDiskStalled()) return;
   const bool free = vote_ == message.from || (vote_ == kNoReplica && leader_ == kNoReplica) ||
                     (pre && message.term > term_) || IsPlanted(Fault::kVoteTwice);
   const bool good_log =

@@ -74,6 +74,7 @@ void Core::Durable(StoreNumber number) {
   while (!outstanding_.empty() && outstanding_.front().number <= number) {
     const Outstanding done = outstanding_.front();
     outstanding_.pop_front();
+    unsynced_ticks_ = 0;
     log_.StoredThrough(done.end, done.end_term);
     if (role_ == Role::kCandidate && done.term == term_ && done.vote == config_.self &&
         history_.Latest().IsVoter(config_.self)) {

@@ -129,6 +129,24 @@ TEST(RaftPaper, S5_2_RequestsForVotesLeaveOnlyWhenTheTermIsDurable) {
   EXPECT_EQ(Of(group, 2).term, Term(1));
 }
 
+TEST(RaftElection, AReplicaWhoseDiskHangsStartsNoElection_G14) {
+  Harness group(3);
+  group.Crash(3);
+  group.at(1).hold_sync = true;
+  for (int tick = 0; tick < 200; ++tick) {
+    group.core(1).Tick();
+    group.core(2).Tick();
+    group.Settle();
+  }
+  EXPECT_EQ(Of(group, 1).term, Term(1));
+  EXPECT_LE(Of(group, 2).term, Term(1));
+  group.at(1).hold_sync = false;
+  group.Sync(1);
+  group.core(2).Campaign();
+  group.Settle();
+  EXPECT_TRUE(Of(group, 1).role == Role::kLeader || Of(group, 2).role == Role::kLeader);
+}
+
 TEST(RaftPaper, S5_2_AMajorityElects) {
   for (std::size_t size : {1u, 2u, 3u, 4u, 5u, 7u}) {
     for (std::size_t down = 0; down < size; ++down) {
