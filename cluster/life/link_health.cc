@@ -7,6 +7,8 @@ namespace {
 
 // Leases are not renewed reliably over a slower link.
 constexpr std::uint64_t kRoundTripMaxMs = 1000;
+// In a bare quorum, a lease takes two round trips.
+constexpr std::uint64_t kSlowRoundTripMs = kRoundTripMaxMs / 2;
 constexpr std::uint64_t kHeartbeatLaneLateMs = 2000;
 constexpr std::uint64_t kDataLaneLateMs = 4000;
 constexpr std::uint64_t kBusyLaneBytes = std::uint64_t{256} << 10U;
@@ -29,7 +31,16 @@ std::size_t GetLaneIndex(peer::LaneClass lane) {
 }  // namespace
 
 void LinkHealth::RecordProbe(peer::LaneClass lane, const LinkProbe& probe, std::uint64_t now_ms) {
+  // If both processes have been probing for so long in vain, the link began with a failure.
+  if (state_ != State::kGood && failed_ms_ == 0 &&
+      std::min(now_ms, probe.sent_ms) >= kHeartbeatLaneLateMs) {
+    failures_ = 1;
+  }
   if (first_heard_ms_ == 0) first_heard_ms_ = now_ms;
+  // One pause delays several probes, which then arrive together.
+  if (lane == peer::LaneClass::kConfirm && probe.echo_ms != 0 &&
+      now_ms >= std::max(probe.echo_ms + kSlowRoundTripMs, slow_probes_.last_ms + kRoundTripMaxMs))
+    slow_probes_.Record(now_ms);
   const bool is_too_small =
       wants_padding_ && lane != peer::LaneClass::kConfirm && probe.padding_bytes < kTrialBytes;
   if (probe.echo_ms != 0 && now_ms <= probe.echo_ms + kRoundTripMaxMs && !is_too_small)
@@ -50,15 +61,21 @@ void LinkHealth::Extend(peer::LaneClass lane, std::uint64_t now_ms) {
   lanes_.at(GetLaneIndex(lane)).due_ms =
       now_ms + (lane == peer::LaneClass::kConfirm ? kHeartbeatLaneLateMs : kDataLaneLateMs);
   if (lane != peer::LaneClass::kConfirm) return;
-  if (heartbeat_ms_ != 0 && now_ms >= heartbeat_ms_ + kLinkPauseMs) {
-    pauses_ = now_ms < paused_ms_ + kPauseMemoryMs ? pauses_ + 1 : 1;
-    paused_ms_ = now_ms;
-  }
+  if (heartbeat_ms_ != 0 && now_ms >= heartbeat_ms_ + kLinkPauseMs) pauses_.Record(now_ms);
   heartbeat_ms_ = now_ms;
 }
 
+void LinkHealth::Series::Record(std::uint64_t now_ms) {
+  count = now_ms < last_ms + kPauseMemoryMs ? count + 1 : 1;
+  last_ms = now_ms;
+}
+
+bool LinkHealth::Series::Recurs(std::uint64_t now_ms) const {
+  return count >= kFlappingFailures && now_ms < last_ms + kPauseMemoryMs;
+}
+
 bool LinkHealth::IsUnsteady(std::uint64_t now_ms) const {
-  return pauses_ >= kFlappingFailures && now_ms < paused_ms_ + kPauseMemoryMs;
+  return pauses_.Recurs(now_ms) || slow_probes_.Recurs(now_ms);
 }
 
 void LinkHealth::RecordBreak(std::uint64_t now_ms) {
@@ -80,7 +97,7 @@ void LinkHealth::Update(bool is_needed, std::uint64_t now_ms) {
   if (Works(now_ms)) {
     // Pauses that are nearly failures would soon exclude the node again.
     const bool still_pauses =
-        is_bad() && IsUnsteady(now_ms) && now_ms < paused_ms_ + kLinkProbationMs;
+        is_bad() && pauses_.Recurs(now_ms) && now_ms < pauses_.last_ms + kLinkProbationMs;
     if (is_needed || (now_ms >= faulty_ms_ + GetProbationMs() && !still_pauses))
       state_ = State::kGood;
   } else if (state_ == State::kGood) {

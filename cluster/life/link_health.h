@@ -35,7 +35,7 @@ class LinkHealth {
 
   [[nodiscard]] bool is_good() const { return state_ == State::kGood || state_ == State::kFailing; }
   [[nodiscard]] bool is_bad() const { return state_ == State::kBad; }
-  // It pauses every few seconds. That can cost leases, but a busy peer looks the same.
+  // It pauses or is slow every few seconds. That can cost leases, but a busy peer looks the same.
   [[nodiscard]] bool IsUnsteady(std::uint64_t now_ms) const;
   [[nodiscard]] bool wants_padding() const { return wants_padding_; }
   [[nodiscard]] bool NeedsTraffic(std::uint64_t now_ms) const;
@@ -47,6 +47,14 @@ class LinkHealth {
   struct LaneState {
     std::uint64_t due_ms = 0;  // of the next sign that it works
     std::uint64_t bytes = 0;   // received when it was last found busy
+  };
+  // Counts events that come in quick succession.
+  struct Series {
+    void Record(std::uint64_t now_ms);
+    [[nodiscard]] bool Recurs(std::uint64_t now_ms) const;
+
+    std::uint64_t last_ms = 0;
+    std::uint32_t count = 0;
   };
 
   void Extend(peer::LaneClass lane, std::uint64_t now_ms);
@@ -62,8 +70,8 @@ class LinkHealth {
   std::uint32_t failures_ = 0;        // in quick succession
   std::uint64_t first_heard_ms_ = 0;  // since it was last good; 0: not at all
   std::uint64_t heartbeat_ms_ = 0;    // when the heartbeat lane last worked
-  std::uint64_t paused_ms_ = 0;       // when its last pause ended
-  std::uint32_t pauses_ = 0;          // in quick succession
+  Series pauses_;
+  Series slow_probes_;
 };
 
 }  // namespace tern::life

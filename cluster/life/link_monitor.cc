@@ -58,7 +58,8 @@ LinkMonitor::PeerState* LinkMonitor::FindPeer(const peer::Identity& identity) {
 
 void LinkMonitor::Turn(const DirectoryView& view, const NodeCondition& condition,
                        std::uint64_t clock_ms) {
-  now_ms_ += std::min(clock_ms - std::exchange(clock_ms_, clock_ms), kMonitorTurnGapMaxMs);
+  const std::uint64_t gap_ms = clock_ms - std::exchange(clock_ms_, clock_ms);
+  if (is_active_) now_ms_ += std::min(gap_ms, kMonitorTurnGapMaxMs);
   if (directory_ != view.directory) {
     directory_ = view.directory;
     UpdatePeers();

@@ -72,7 +72,7 @@ class LinkMonitor final : private peer::Owner {
   bool has_full_peer_ = false;
   bool is_active_ = false;
   std::uint64_t clock_ms_ = 0;
-  std::uint64_t now_ms_ = 1;  // leaves out the pauses of this process
+  std::uint64_t now_ms_ = 1;  // since probing began, without the pauses of this process
   std::uint64_t next_traffic_ms_ = 0;
   std::uint64_t had_serving_set_ms_ = 0;
   std::uint64_t disturbed_ms_ = 0;  // when the serving set last changed, or a member had no lease

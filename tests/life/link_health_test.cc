@@ -100,6 +100,31 @@ TEST_F(LinkHealthTest, AFlappingLinkStaysBadUntilItHasWorkedForAWhile) {
   EXPECT_TRUE(health.is_good());
 }
 
+TEST_F(LinkHealthTest, ALateFirstContactCountsAsAFailure) {
+  health = {};
+  LinkProbe probe;
+  probe.sent_ms = 8000;
+  health.RecordProbe(peer::LaneClass::kConfirm, probe, now_ms);
+  health.Update(is_needed, now_ms);
+  Run(100);
+  Flap(1, 5000);
+  EXPECT_TRUE(health.is_good());
+  Flap(1, 5000);
+  EXPECT_TRUE(health.is_bad());
+}
+
+TEST_F(LinkHealthTest, ASlowLinkIsUnsteadyButReturnsAfterAFailure) {
+  round_trip_ms = 700;
+  Run(3000);
+  EXPECT_TRUE(health.IsUnsteady(now_ms));
+  passes_padding = false;
+  Flap(1, 2000);
+  ASSERT_TRUE(health.is_bad());
+  passes_padding = true;
+  Run(100);
+  EXPECT_TRUE(health.is_good());
+}
+
 TEST_F(LinkHealthTest, RelapsesLengthenTheProbationAndAreForgottenLater) {
   Flap(6, 20'000);
   EXPECT_TRUE(health.is_bad());
