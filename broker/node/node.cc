@@ -222,8 +222,9 @@ admission::DiskWatch::Device Node::MakeDiskDevice() {
     storage_.ScheduleCompaction();
   };
   const auto limits_cluster = [this](std::uint64_t free_bytes) {
-    return serving_ && !peers_->is_drained() && peers_->CheckCatchUp().ok &&
-           storage_.CanDeletingRelieve(free_bytes) && storage_.HasFilledDisk(free_bytes);
+    return serving_ && peers_->lease() != nullptr && !peers_->is_drained() &&
+           peers_->CheckCatchUp().ok && storage_.CanDeletingRelieve(free_bytes) &&
+           storage_.HasFilledDisk(free_bytes);
   };
   return {[this] { return storage_.FreeBytes(); }, [this] { return storage_.WaitsForRoom(); },
           get_working_bytes, reclaim, limits_cluster};
@@ -590,16 +591,16 @@ admin::Health Node::Ready() const {
   }
   if (!stall.empty()) return {false, std::move(stall)};
   admin::Health catch_up = peers_->CheckCatchUp();
+  if (!catch_up.ok) return catch_up;
   if (disk_.full()) {
     // Replicas fill up together, and a load balancer must still let their subscribers in.
     const auto free_bytes = static_cast<std::uint64_t>(disk_watch_->free_bytes().Value());
-    return {catch_up.ok && storage_.CanDeletingRelieve(free_bytes),
-            "the disk of the data directory is full"};
+    return {storage_.CanDeletingRelieve(free_bytes), "the disk of the data directory is full"};
   }
   if (pressure_.level() == admission::Pressure::kFull) {
     // Every replica holds the same backlog. If all reported 503, a load balancer would keep out
     // the subscribers that can end the pressure.
-    return {catch_up.ok && memory_watch_->CanDrainingRelieve(),
+    return {memory_watch_->CanDrainingRelieve(),
             "the memory budget is exhausted: only clients that resume a session are accepted"};
   }
   return catch_up;

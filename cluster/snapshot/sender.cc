@@ -152,7 +152,10 @@ void Sender::Hear(const std::string& node, const Frame& frame) {
   Transfer& transfer = **found;
   if (transfer.stage == Stage::kPausing) return;
   if (frame.type == FrameType::kTaking) Report(transfer, raft::SnapshotReport::kProgress);
-  if (frame.type == FrameType::kRefused) Pause(transfer);
+  if (frame.type == FrameType::kRefused) {
+    host_.HastenCheckpoint();  // The next snapshot may fit, if data has been deleted meanwhile.
+    Pause(transfer);
+  }
   if (frame.type != FrameType::kTaken) return;
   Report(transfer, raft::SnapshotReport::kDelivered);
   transfers_.erase(found);

@@ -222,6 +222,7 @@ class FreeingSpaceTest(OwnBrokerTest):
 
         self.fill()
         self.nodes[0].await_lines("the disk of a peer is full")
+        wait_for(lambda: "so all nodes reject" in run_ternctl(self.nodes[0], "health").stdout, "the problem", 20, 0.5)
         self.assertIn("the disk of another node is full", self.ternctl("explain --topic t/1 --qos 1"))
         self.ternctl("sessions delete reader")
         self.await_space()
@@ -283,6 +284,9 @@ class FreeingSpaceTest(OwnBrokerTest):
         readers = self.return_after_writes(shards=1)
         wait_for(lambda: "discarded an incoming snapshot" in self.nodes[2].log(), "the snapshot to fail", 60, 0.2)
         await_problems(self.nodes[0], {("under_replicated", self.nodes[2].settings["node.name"])})
+        drain = run_ternctl(self.nodes[0], "cluster", "drain", self.nodes[1].settings["node.name"])
+        self.assertEqual(drain.returncode, 1)
+        self.assertIn("is catching up", drain.stderr)
         for reader in readers:
             self.ternctl(f"sessions delete {reader}")
         self.nodes[2].await_ready(120)

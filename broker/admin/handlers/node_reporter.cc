@@ -173,6 +173,7 @@ v1::NodeFindings NodeReporter::FindProblems(
   facts.node = name();
   facts.now_s = std::time(nullptr);
   facts.is_disk_full = sources_.calls.disk().full();
+  facts.has_disk_alarm = sources_.calls.disk().limits_cluster();
   facts.memory_bytes = ReadUnsigned(memory_.used_bytes());
   facts.memory_budget_bytes = memory_.budget_bytes();
   facts.bridge_queues = std::move(bridge_queues);

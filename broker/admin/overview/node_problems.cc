@@ -31,7 +31,9 @@ void CheckResources(const NodeFacts& facts, v1::NodeFindings& findings) {
   if (facts.has_lease && !facts.unready_reason.empty())
     add(problem::kNodeNotReady, " is not ready: " + facts.unready_reason);
   if (facts.is_disk_full) {
-    add(problem::kDiskFull, " has a full disk, and rejects QoS 1 and 2 publishes");
+    add(problem::kDiskFull, facts.has_disk_alarm
+                                ? " has a full disk, so all nodes reject QoS 1 and 2 publishes"
+                                : " has a full disk, and rejects QoS 1 and 2 publishes");
   }
   if (!facts.stream_excess.empty()) {
     *findings.add_items() =

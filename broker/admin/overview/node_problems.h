@@ -40,6 +40,7 @@ struct NodeFacts {
   bool has_lease = true;
   std::string unready_reason;  // a hung thread, closed listeners and the like; empty if none
   bool is_disk_full = false;
+  bool has_disk_alarm = false;
   std::string stream_excess;  // why the streams do not fit the disk; empty if they do
   std::uint64_t memory_bytes = 0;
   std::uint64_t memory_budget_bytes = 0;
