@@ -59,6 +59,17 @@ class QuotaCase(unittest.TestCase):
 
 
 class SingleNodeTest(QuotaCase):
+    def test_expired_messages_of_an_offline_session_free_a_full_tenant(self):
+        self.start(1, max_stored_bytes=10_000)
+        away = self.join(0, "away", **DURABLE)
+        away.subscribe("t", qos=1)
+        away.disconnect()
+        publisher = self.join(0)
+        publisher.publish_acked("t", b"x" * 10_000, props={"message_expiry_interval": 4})
+        self.await_full(1)
+        self.await_full(0)
+        wait_for(lambda: publisher.publish_acked("t", b"x").reason == 0, "an accepted publish")
+
     def test_mqtt_3_clients_are_refused_after_a_restart(self):
         self.start(1, max_sessions=1, max_subscriptions=1, max_stored_bytes=1000)
         client = self.join(0, "old", **DURABLE)

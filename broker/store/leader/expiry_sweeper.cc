@@ -16,9 +16,12 @@ std::int64_t ExpirySweeper::GetNextDeadline() const {
   constexpr std::int64_t kSlicePauseMs = 10;
   constexpr std::int64_t kPassPauseMs = 300'000;
   constexpr std::int64_t kFullDiskPassPauseMs = 1000;
+  constexpr std::int64_t kFullTenantPassPauseMs = 5000;
   if (context_.state->totals().expiring == 0 || is_entry_pending_) return INT64_MAX;
   if (!client_id_.empty()) return swept_ms_ + kSlicePauseMs;
-  return swept_ms_ + (context_.node.is_disk_full ? kFullDiskPassPauseMs : kPassPauseMs);
+  if (context_.node.is_disk_full) return swept_ms_ + kFullDiskPassPauseMs;
+  const bool has_full_tenant = context_.node.shared.ledger.counters().full.Value() != 0;
+  return swept_ms_ + (has_full_tenant ? kFullTenantPassPauseMs : kPassPauseMs);
 }
 
 void ExpirySweeper::MaybeSweep() {
