@@ -99,9 +99,9 @@ int CountChecksInTenSeconds(std::optional<std::uint64_t> free_bytes, bool stuck 
     return free_bytes;
   };
   int reclaims = 0;
-  DiskWatch watch(
-      loop, 1000, gauge,
-      {read_free_bytes, [stuck] { return stuck; }, [] { return 0U; }, [&] { ++reclaims; }});
+  DiskWatch watch(loop, 1000, gauge,
+                  {read_free_bytes, [stuck] { return stuck; }, [] { return 0U; },
+                   [&] { ++reclaims; }, [](std::uint64_t) { return false; }});
   watch.Begin();
   checks = 0;
   for (int step = 0; step < 100; ++step) {
