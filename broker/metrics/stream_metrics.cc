@@ -27,7 +27,7 @@ void AddStreamSeries(admin::Metrics& metrics, const admin::StreamStatus& status,
                                {"partition", std::to_string(partition)}};
     metrics.AddGauge("ternmq_stream_bytes",
                      "Size of a stream's partition, as counted against max_bytes.", labels,
-                     MakeConstantReader(part->end.bytes - part->first.bytes));
+                     MakeConstantReader(part->CountBytes()));
     metrics.AddGauge("ternmq_stream_full",
                      "1 if a stream's partition is full and refuses publishes.", labels,
                      MakeConstantReader(part->is_full));

@@ -39,6 +39,7 @@ tern_library(tern_session
     send_window.cc
     sessions.cc
     sessions_memory.cc
+    stream_cursor.cc
     stream_deliveries.cc
     stream_feed.cc
     stream_jobs.cc

@@ -377,8 +377,8 @@ class Client final : public net::Handler, private net::TimerOwner {
     std::shared_ptr<hook::Requester> check;  // while hooks are asked
     struct Stream {
       StreamSubscription subscription;
-      std::uint64_t start_us;
-      std::size_t code;  // its position in `asked`
+      std::string start;  // the user property stream-offset
+      std::size_t code;   // its position in `asked`
     };
     std::vector<Stream> streams;
     std::size_t new_feeds = 0;

@@ -63,13 +63,15 @@ mqtt::Reason Client::PrepareStreamSubscription(const mqtt::Subscribe& packet,
   const std::shared_ptr<const streams::Catalog> catalog = sessions_.publisher().GetCatalog();
   streams::Target target =
       streams::ResolveSubscription(*catalog, subscription.text, !tenant().empty());
-  std::optional<std::uint64_t> start_us = streams::kLatest;
+  std::string start = "latest";
   for (const mqtt::UserProperty& property : packet.user_properties) {
     if (property.key != "stream-offset" || target.stream == nullptr || target.queue != nullptr) {
       continue;
     }
-    start_us = streams::ParseStart(property.value, ReadWallTimeUs());
-    if (!start_us) target.error = streams::kStartRule;
+    start = property.value;
+    if (streams::ParseStart(start, target.stream->partitions, 0).empty()) {
+      target.error = streams::kStartRule;
+    }
   }
   SubscriptionOptions& options = subscription.options;
   if (target.stream != nullptr || target.error != nullptr) {
@@ -87,7 +89,7 @@ mqtt::Reason Client::PrepareStreamSubscription(const mqtt::Subscribe& packet,
     options.retain_handling = RetainHandling::kDoNotSend;
   }
   pending_ack_->streams.push_back(
-      {{subscription.text, options}, start_us.value_or(0), pending_ack_->asked.size()});
+      {{subscription.text, options}, std::move(start), pending_ack_->asked.size()});
   return mqtt::Reason::kSuccess;
 }
 
@@ -95,7 +97,7 @@ mqtt::Reason Client::PrepareStreamSubscription(const mqtt::Subscribe& packet,
 bool Client::StartStreams(std::span<const mqtt::Reason> codes) {
   StreamSubscriptions& subscriptions = outbound_.EditStreams(*this);
   for (const PendingAck::Stream& stream : std::exchange(pending_ack_->streams, {})) {
-    if (!mqtt::IsError(codes[stream.code])) subscriptions.Add(stream.subscription, stream.start_us);
+    if (!mqtt::IsError(codes[stream.code])) subscriptions.Add(stream.subscription, stream.start);
   }
   pending_ack_->awaits_streams = true;
   subscriptions.Pump();
@@ -108,7 +110,7 @@ bool Client::StartStreams(std::span<const mqtt::Reason> codes) {
 void Client::ResumeStreams(std::span<const StreamSubscription> subscriptions) {
   for (const StreamSubscription& each : subscriptions) {
     // A reader without a position has had no SUBACK, so its next SUBSCRIBE says where it starts.
-    if (each.times_us.empty() && each.text.starts_with(streams::kStreamPrefix)) continue;
+    if (each.position.empty() && each.text.starts_with(streams::kStreamPrefix)) continue;
     outbound_.EditStreams(*this).Add(each);
   }
   PumpStreams();

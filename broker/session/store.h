@@ -118,7 +118,7 @@ struct ClaimRequest {
 struct StreamSubscription {
   std::string text;
   SubscriptionOptions options;
-  std::vector<std::uint64_t> times_us = {};  // see streams::call::SavePositions
+  std::vector<std::uint64_t> position = {};  // see streams::DecodePosition()
 };
 
 struct ClaimAnswer {

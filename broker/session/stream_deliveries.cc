@@ -45,7 +45,7 @@ char* WriteNumberProperty(char* to, std::string_view name,
 void AppendStreamProperties(std::string& properties, const StreamFeed::Item& item, bool is_job) {
   const streams::Record& record = item.record;
   std::array<char, 160> buffer;
-  char* end = WriteNumberProperty(buffer.data(), "ts", {record.position.time_us});
+  char* end = WriteNumberProperty(buffer.data(), "ts", {record.GetTimeUs()});
   end = WriteNumberProperty(end, "ternmq-offset", {item.partition, record.position.offset});
   if (is_job) end = WriteNumberProperty(end, "ternmq-attempt", {item.job.failures + 1ULL});
   if (!record.reason.empty()) end = BeginUserProperty(end, "ternmq-reason", record.reason.size());
@@ -149,9 +149,10 @@ void StreamSubscriptions::Write(std::uint32_t number, Active& active,
   } else if (refusal) {
     client_.outbound_.Drop(*refusal, message);
   } else if (packet_id != 0) {
-    const auto sent = in_flight_.emplace_hint(
-        in_flight_.end(), packet_id,
-        Sent{number, item.partition, item.job, item.record.position.time_us});
+    const auto sent =
+        in_flight_.emplace_hint(in_flight_.end(), packet_id,
+                                Sent{number, item.partition, item.job, item.record.position.time_us,
+                                     item.record.position.offset});
     ++active.in_flight;
     if (is_job) BeginJob(active, sent->second, item.page->count != 0);
   }

@@ -17,18 +17,20 @@ constexpr std::uint64_t kJobPaceMs = 10;
 }  // namespace
 
 StreamFeed::StreamFeed(Setup setup, const streams::Target& target,
-                       std::span<const std::uint64_t> times_us)
+                       const streams::ReaderPosition& position, std::uint64_t now_us)
     : setup_(std::move(setup)),
       id_(target.queue != nullptr ? target.queue->id : target.stream->id),
+      uid_(target.stream->uid),
       is_member_(target.queue != nullptr),
       filter_(target.filter),
       partitions_(target.stream->partitions),
-      last_asked_(is_member_ ? setup_.seed % target.stream->partitions : 0) {
+      last_asked_(is_member_ ? setup_.seed % target.stream->partitions : 0),
+      lost_(position.lost) {
   for (std::uint32_t number = 0; number < partitions_.size(); ++number) {
     partitions_[number].shard = target.stream->ShardOf(number, setup_.shards);
     if (is_member_) continue;
-    partitions_[number].next.time_us = times_us[number];
-    partitions_[number].may_have_jobs = times_us[number] != streams::kLatest;
+    partitions_[number].cursor = StreamCursor(position.partitions[number], now_us, has_format_13());
+    partitions_[number].may_have_jobs = !partitions_[number].cursor.is_seeking();
   }
 }
 
@@ -50,12 +52,13 @@ void StreamFeed::TakeReply(const std::shared_ptr<const streams::Reply>& reply,
     }
   }
   partition.may_have_jobs =
-      reply->has_more || (!is_member_ && partitions_.size() <= kReaderPagesMax);
+      reply->has_more ||
+      (!is_member_ && (partitions_.size() <= kReaderPagesMax || partition.cursor.is_seeking()));
+  if (!is_member_) lost_ += partition.cursor.Advance(*reply);
   partition.asked = 0;
   partition.page = reply;
   partition.rest = reply->records.bytes();
   partition.taken = 0;
-  partition.next = reply->next;
   if (!partition.rest.empty()) with_records_.push_back(number);
 }
 
@@ -124,16 +127,15 @@ void StreamFeed::PullPages() {
 
 void StreamFeed::AskForPage(std::uint32_t number) {
   Partition& partition = partitions_[number];
-  const bool is_latest = partition.next.time_us == streams::kLatest;
-  const bool may_wait = !partition.may_have_jobs || partitions_.size() <= kReaderPagesMax;
+  streams::call::Read read{
+      .key = {id_, number},
+      .filter = filter_,
+      .records_max = partition.may_have_jobs ? UINT32_MAX : 0,
+      .bytes_max = kReaderPageBytes,
+      .waits = !partition.may_have_jobs || partitions_.size() <= kReaderPagesMax};
+  partition.cursor.Aim(read, has_format_13());
   partition.asked = 1;
-  Call(number,
-       streams::call::Read{.key = {id_, number},
-                           .from = is_latest ? streams::Position{streams::kNever} : partition.next,
-                           .filter = filter_,
-                           .records_max = partition.may_have_jobs ? UINT32_MAX : 0,
-                           .bytes_max = kReaderPageBytes,
-                           .waits = may_wait && !is_latest});
+  Call(number, std::move(read));
 }
 
 void StreamFeed::AskForJobs(std::uint32_t number, std::uint32_t room) {
@@ -158,16 +160,22 @@ void StreamFeed::Call(std::uint32_t partition, decltype(streams::Call::body) bod
                                               partitions_[partition].shard, std::move(body)});
 }
 
-std::vector<std::uint64_t> StreamFeed::ListTimes() const {
-  std::vector<std::uint64_t> times_us;
-  times_us.reserve(partitions_.size());
+std::optional<streams::ReaderPosition> StreamFeed::GetPosition() const {
+  streams::ReaderPosition position{{}, lost_};
+  position.partitions.reserve(partitions_.size());
   for (const Partition& partition : partitions_) {
+    streams::ReaderStart& start = position.partitions.emplace_back(partition.cursor.start());
+    if (start.kind == streams::ReaderStart::Kind::kOffset) return std::nullopt;
     streams::Record first;
-    auto rest = partition.rest;
-    times_us.push_back(
-        (streams::TakeRecord(rest, first) ? first.position : partition.next).time_us);
+    if (auto rest = partition.rest; streams::TakeRecord(rest, first)) {
+      start = {.offset = first.position.offset, .time_us = first.position.time_us};
+    }
   }
-  return times_us;
+  return position;
+}
+
+std::vector<std::uint64_t> StreamFeed::Encode(const streams::ReaderPosition& position) const {
+  return streams::EncodePosition(position, {.id = id_, .uid = uid_}, has_format_13());
 }
 
 void StreamFeed::Settle(std::uint32_t partition, streams::Job job, streams::Outcome outcome) {

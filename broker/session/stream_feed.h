@@ -6,12 +6,14 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "broker/session/job_window.h"
 #include "broker/session/store.h"
+#include "broker/session/stream_cursor.h"
 #include "broker/streams/calls.h"
 #include "broker/streams/subscription.h"
 
@@ -35,8 +37,9 @@ class StreamFeed {
     const streams::Reply* page = nullptr;
   };
 
-  // `times_us`: where a reader starts in each partition; each may be streams::kLatest.
-  StreamFeed(Setup setup, const streams::Target& target, std::span<const std::uint64_t> times_us);
+  // `position` is where a reader starts, and `now_us` the wall time.
+  StreamFeed(Setup setup, const streams::Target& target, const streams::ReaderPosition& position,
+             std::uint64_t now_us);
 
   // The IDs of a feed's calls have its number in the upper half, and the partition in the lower.
   [[nodiscard]] static std::uint32_t GetNumber(std::uint64_t call) {
@@ -55,9 +58,9 @@ class StreamFeed {
   [[nodiscard]] streams::Id id() const { return id_; }
   [[nodiscard]] bool is_member() const { return is_member_; }
 
-  // Of a reader. For each partition, a time that only the records from Next() on reach; or
-  // streams::kLatest while the start is not known.
-  [[nodiscard]] std::vector<std::uint64_t> ListTimes() const;
+  // Of a reader: where Next() goes on. Empty while the start is not known.
+  [[nodiscard]] std::optional<streams::ReaderPosition> GetPosition() const;
+  [[nodiscard]] std::vector<std::uint64_t> Encode(const streams::ReaderPosition& position) const;
 
   // Of a member. Each job from Next() needs an outcome.
   void Settle(std::uint32_t partition, streams::Job job, streams::Outcome outcome);
@@ -83,7 +86,7 @@ class StreamFeed {
     std::span<const std::uint8_t> rest = {};  // of the page
     std::uint32_t asked = 0;                  // not 0 while a reply is awaited
     // Of a reader.
-    streams::Position next = {};  // after the page
+    StreamCursor cursor = {};  // after the page
     // Of a member.
     std::size_t taken = 0;      // of the page
     bool may_have_jobs = true;  // for a reader: it asks for a page, and not only for a wakeup
@@ -93,6 +96,7 @@ class StreamFeed {
     [[nodiscard]] bool may_ask() const { return asked == 0 && rest.empty() && may_have_jobs; }
   };
 
+  [[nodiscard]] bool has_format_13() const { return setup_.store.GetCatalog()->has_format_13(); }
   void PullPages();
   void AskForPage(std::uint32_t number);
   void AskForJobs(std::uint32_t number, std::uint32_t room);
@@ -100,12 +104,14 @@ class StreamFeed {
 
   const Setup setup_;
   const streams::Id id_;
+  const std::uint64_t uid_;
   const bool is_member_;
   const std::string filter_;
   std::string scope_;
   std::vector<Partition> partitions_;
   std::deque<std::uint32_t> with_records_;  // partitions, in the order of their replies
   std::uint32_t last_asked_ = 0;
+  std::uint64_t lost_ = 0;
   std::uint32_t claimed_ = 0;
   JobWindow window_;
   std::uint64_t received_ms_ = 0;

@@ -22,11 +22,11 @@ StreamSubscriptions::StreamSubscriptions(Client& client)
       packet_count_(static_cast<std::uint32_t>(
           (client.handle().raw() + client.sessions().now_ms()) * 0x9E3779B97F4A7C15U >> 40U)) {}
 
-void StreamSubscriptions::Add(const StreamSubscription& subscription, std::uint64_t start_us) {
+void StreamSubscriptions::Add(const StreamSubscription& subscription, std::string_view start) {
   StreamSubscription& kept =
       subscriptions_.try_emplace(subscription.text, subscription).first->second;
   kept.options = subscription.options;
-  Update(kept, start_us);
+  Update(kept, start);
 }
 
 void StreamSubscriptions::Remove(std::string_view text) {
@@ -37,11 +37,11 @@ void StreamSubscriptions::Remove(std::string_view text) {
 }
 
 void StreamSubscriptions::Refresh() {
-  for (auto& [text, subscription] : subscriptions_) Update(subscription, 0);
+  for (auto& [text, subscription] : subscriptions_) Update(subscription, "earliest");
   client_.sessions().Arm(pump_timer_, client_.sessions().now_ms());
 }
 
-void StreamSubscriptions::Update(StreamSubscription& subscription, std::uint64_t start_us) {
+void StreamSubscriptions::Update(StreamSubscription& subscription, std::string_view start) {
   Sessions& sessions = client_.sessions();
   const std::shared_ptr<const streams::Catalog> catalog = sessions.publisher().GetCatalog();
   const streams::Target target = streams::ResolveSubscription(*catalog, subscription.text);
@@ -56,15 +56,19 @@ void StreamSubscriptions::Update(StreamSubscription& subscription, std::uint64_t
   }
   if (id == 0) return;
   if (active == feeds_.end()) {
-    std::vector<std::uint64_t> times_us = subscription.times_us;
-    const bool is_saved = times_us.size() == target.stream->partitions;
-    if (times_us.empty() && !target.start.empty()) {
-      start_us = streams::ParseStart(target.start, ReadWallTimeUs()).value_or(0);
+    const std::uint64_t now_us = ReadWallTimeUs();
+    const bool is_saved = !subscription.position.empty();
+    streams::ReaderPosition position;
+    if (!is_saved) {
+      position.partitions = streams::ParseStart(target.start.empty() ? start : target.start,
+                                                target.stream->partitions, now_us);
     }
-    if (!is_saved) times_us.assign(target.stream->partitions, start_us);
+    if (position.partitions.empty()) {
+      position = streams::DecodePosition(subscription.position, *target.stream);
+    }
     StreamFeed feed({sessions.store(), client_.handle(), ++last_number_, catalog->shards(),
                      std::string(client_.client_id()), packet_count_},
-                    target, times_us);
+                    target, position, now_us);
     active = feeds_.emplace_hint(
         feeds_.end(), last_number_,
         Active{std::move(feed), &subscription, mqtt::IsShared(subscription.text), is_saved});
@@ -127,13 +131,14 @@ bool StreamSubscriptions::HasStarted() const {
 
 void StreamSubscriptions::SavePositions(std::uint32_t number, Active& active) {
   if (active.feed.is_member()) return;
-  std::vector<std::uint64_t> times_us = active.feed.ListTimes();
-  if (std::ranges::count(times_us, streams::kLatest) != 0) return;
+  std::optional<streams::ReaderPosition> position = active.feed.GetPosition();
+  if (!position) return;
   for (const auto& [packet_id, sent] : in_flight_) {
-    if (sent.feed != number) continue;
-    times_us[sent.partition] = std::min(times_us[sent.partition], sent.time_us);
+    if (sent.feed != number || sent.offset >= position->partitions[sent.partition].offset) continue;
+    position->partitions[sent.partition] = {.offset = sent.offset, .time_us = sent.time_us};
   }
-  if (std::exchange(active.subscription->times_us, times_us) == times_us) return;
+  std::vector<std::uint64_t> numbers = active.feed.Encode(*position);
+  if (std::exchange(active.subscription->position, numbers) == numbers) return;
   if (!client_.durable_) {
     active.is_saved = true;
     return;
@@ -142,7 +147,7 @@ void StreamSubscriptions::SavePositions(std::uint32_t number, Active& active) {
   client_.sessions().store().CallStream(
       client_.handle(),
       {active.save_call, 0,
-       streams::call::SavePositions{active.subscription->text, std::move(times_us)}});
+       streams::call::SavePositions{active.subscription->text, std::move(numbers)}});
 }
 
 void StreamSubscriptions::OnTimer(net::Timer& timer, std::uint64_t now_ms) {

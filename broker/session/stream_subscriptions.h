@@ -35,9 +35,9 @@ class StreamSubscriptions final : private net::TimerOwner {
 
   explicit StreamSubscriptions(Client& client);
 
-  // One that it has already keeps its position. `start_us` counts if the subscription has neither
-  // times nor a start in its text.
-  void Add(const StreamSubscription& subscription, std::uint64_t start_us = 0);
+  // One that it has already keeps its position. `start` counts if the subscription has neither a
+  // position nor a start in its text.
+  void Add(const StreamSubscription& subscription, std::string_view start = "earliest");
   void Remove(std::string_view text);
   // The catalog or the client's rights have changed. May be called in the middle of a fan-out.
   void Refresh();
@@ -69,7 +69,8 @@ class StreamSubscriptions final : private net::TimerOwner {
     std::uint32_t feed;
     std::uint32_t partition;
     streams::Job job;
-    std::uint64_t time_us;
+    std::uint64_t time_us;  // the sequence number
+    std::uint64_t offset;
     // The rest is for jobs.
     std::uint64_t sequence = 0;  // among the connection's jobs, from 1
     std::uint64_t sent_ms = 0;
@@ -79,7 +80,7 @@ class StreamSubscriptions final : private net::TimerOwner {
   };
   using JobKey = std::tuple<streams::Id, std::uint32_t, std::uint64_t>;  // queue, partition, offset
 
-  void Update(StreamSubscription& subscription, std::uint64_t start_us);
+  void Update(StreamSubscription& subscription, std::string_view start);
   [[nodiscard]] Feeds::iterator FindFeed(const StreamSubscription& subscription);
   void Detach(Feeds::iterator active);
   void SavePositions(std::uint32_t number, Active& active);

@@ -221,6 +221,7 @@ void Store::BeginGeneration(std::uint64_t generation) {
 void Store::SetFormat(directory::FormatVersion format, std::uint32_t required_seal) {
   node_.required_seal = required_seal;
   node_.shared.format = format;
+  node_.shared.catalog_source.SetFormat13(format >= life::kUpgradesStreams);
   const bool followed =
       life::ShardFollowsDirectory(node_.map.shards, std::exchange(node_.format, format));
   // A node that learns of the format later may first follow a newer leader of the directory. The

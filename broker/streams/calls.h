@@ -6,6 +6,7 @@
 
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <variant>
@@ -42,8 +43,9 @@ enum class Outcome : std::uint8_t {
 
 namespace call {
 
-// Reply: `records`, `message_ms`, `next` and `has_more`. A read scans a bounded number of bytes, so
-// there may be more although no record has matched.
+// Reply: `records`, `message_ms`, `age_clock_ms`, `next` and `has_more`, and as `count` the records
+// from `from.offset` on that were already trimmed. A read scans a bounded number of bytes, so there
+// may be more although no record has matched.
 struct Read {
   PartitionKey key;
   Position from = {};  // the first record that reaches it; offset kNever: the present end
@@ -51,8 +53,12 @@ struct Read {
   std::string filter = {};  // empty: all topics
   std::uint32_t records_max = UINT32_MAX;
   std::uint32_t bytes_max = 128U << 10U;  // The last record may exceed it.
-  bool waits = false;                     // for a record that matches, also if it wants none
-  bool includes_hidden = false;           // expired records, and those for a single queue
+  // For a record that matches, also if it wants none. It ends after some seconds if others came.
+  bool waits = false;
+  // Expired records, those for a single queue and, unless it waits, those that are kept for jobs.
+  bool includes_hidden = false;
+  // Format 13: `from.time_us` is a time and not a sequence number; older records do not match.
+  bool is_by_time = false;
 };
 
 // From a queue's member, which uses one call ID for a partition until it cancels that. A call with
@@ -84,7 +90,7 @@ struct Cancel {};
 // shard, whatever Call::shard says.
 struct SavePositions {
   std::string subscription;
-  std::vector<std::uint64_t> times_us;  // by partition
+  std::vector<std::uint64_t> position;  // see EncodePosition()
 };
 
 // Reply: `partitions` and `queues` of the shard. A queue is missing until its start is logged.
@@ -104,15 +110,22 @@ struct Purge {
   bool is_queue = false;
 };
 
-// Moves a page of a queue's oldest dead letters back into it. Reply: `count` and `has_more`.
+// Moves a page of a queue's or sink's dead letters back into it, or deletes them. Those whose
+// message has expired are not retried. Reply: `count`, `expired`, `has_more`, and as `next.offset`
+// the `from_offset` of the next call.
 struct Retry {
   PartitionKey key;                 // of the queue
   std::uint64_t before_offset = 0;  // in its dead letters
+  // The rest needs format 13.
+  std::uint64_t from_offset = 0;
+  std::string filter = {};  // empty: all topics
+  std::string reason = {};  // a part of it; empty: any
+  bool deletes = false;
 };
 
-// Appends records with their time, message, `only_for` and reason. Reply: `count`, and as `next`
-// the partition's end. Skips those that are not newer than the last imported one, so a repeat is
-// harmless.
+// Appends records with their sequence number, message, `only_for`, reason and details, in which
+// `original_expires_at_ms` counts from now. Reply: `count`, and as `next` the partition's end.
+// Skips those that are not newer than the last imported one, so a repeat is harmless.
 struct Import {
   PartitionKey key;
   SharedBytes records;
@@ -149,6 +162,13 @@ struct BuryForSink {
   SharedBytes records;
 };
 
+// Format 13. Reply: a page of the stream's durable `readers` whose sessions are in the shard, and
+// `has_more`, with the next call's `from_session` as `count`.
+struct ListReaders {
+  Id stream = 0;
+  std::uint64_t from_session = 0;
+};
+
 }  // namespace call
 
 struct Call {
@@ -157,7 +177,7 @@ struct Call {
   // The order is part of the format.
   std::variant<call::Cancel, call::Read, call::Work, call::SavePositions, call::Describe,
                call::WatchFlags, call::Purge, call::Retry, call::Import, call::SetQueue,
-               call::FollowSink, call::AdvanceSink, call::BuryForSink>
+               call::FollowSink, call::AdvanceSink, call::BuryForSink, call::ListReaders>
       body = {};
 };
 
@@ -166,6 +186,30 @@ struct PartitionStatus {
   Position first = {};  // equals `end` if it is empty
   Position end = {};    // Record::GetEnd() of the last record
   bool is_full = false;
+  // The rest exists since format 13. Records before `first` that are kept for open jobs:
+  std::uint64_t kept_records = 0;
+  std::uint64_t kept_bytes = 0;
+  std::uint64_t removed_records = 0;  // from `first` on; their bytes still count
+  // By how much the sequence numbers of `first` and `end` are ahead of their times.
+  std::uint64_t first_lead_us = 0;
+  std::uint64_t end_lead_us = 0;
+
+  [[nodiscard]] std::uint64_t CountRecords() const {
+    return end.offset - first.offset + kept_records - removed_records;
+  }
+  [[nodiscard]] std::uint64_t CountBytes() const { return end.bytes - first.bytes + kept_bytes; }
+  // Unless it is empty.
+  [[nodiscard]] std::uint64_t GetNewestTimeUs() const { return end.time_us - end_lead_us - 1; }
+  [[nodiscard]] std::uint64_t GetOldestTimeUs() const {
+    return std::min(first.time_us - first_lead_us, GetNewestTimeUs());
+  }
+};
+
+struct ReaderStatus {
+  std::string client_id;
+  std::string subscription;
+  bool is_connected = false;
+  std::vector<std::uint64_t> position = {};  // see DecodePosition()
 };
 
 // What a sink has in a partition besides a queue's next offset.
@@ -213,6 +257,10 @@ struct Reply {
   std::vector<PartitionKey> flagged = {};
   std::vector<PartitionStatus> partitions = {};
   std::vector<QueueStatus> queues = {};
+  // The rest exists since format 13, where the first is never 0.
+  std::uint64_t age_clock_ms = 0;  // the present Position::shard_ms
+  std::uint64_t expired = 0;
+  std::vector<ReaderStatus> readers = {};
 };
 
 // Without Call::shard.

@@ -171,7 +171,14 @@ class CatalogSource {
     return true;
   }
 
+  // Whether all nodes understand the calls and positions of cluster format 13.
+  [[nodiscard]] bool has_format_13() const {
+    return has_format_13_.load(std::memory_order_relaxed);
+  }
+  void SetFormat13(bool is_written) { has_format_13_.store(is_written, std::memory_order_relaxed); }
+
  private:
+  std::atomic<bool> has_format_13_ = false;
   mutable std::mutex mutex_;
   std::shared_ptr<const Catalog> current_;
   std::atomic<const Catalog*> address_;

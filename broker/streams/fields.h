@@ -21,6 +21,9 @@ concept Is = std::same_as<std::remove_const_t<Value>, Type>;
 // clang-format off
 auto ListFields(Is<PartitionKey> auto& v) { return std::tie(v.id, v.partition); }
 auto ListFields(Is<Position> auto& v) { return std::tie(v.offset, v.bytes, v.time_us, v.shard_ms); }
+auto ListFields(Is<RecordDetails> auto& v) {
+  return std::tie(v.lead_us, v.original_lead_us, v.original_expires_at_ms, v.attempts);
+}
 auto ListFields(Is<Job> auto& v) { return std::tie(v.offset, v.failures); }
 auto ListFields(Is<SinkPosition> auto& v) {
   return std::tie(v.generation, v.start_offset, v.rewound_offset, v.rewound_end, v.buried_offset);

@@ -13,13 +13,19 @@
 
 namespace tern::streams {
 
+// Clocks that differ by no more than this count as agreeing. A partition's times go on rising
+// through such a step back.
+inline constexpr std::uint64_t kClockSkewUs = 1'000'000;
+
 // Where a record is in its partition. No field ever falls from one record to the next, so each can
 // be searched for.
 struct Position {
-  std::uint64_t offset = 0;    // from 0, without gaps
-  std::uint64_t bytes = 0;     // of all earlier records
-  std::uint64_t time_us = 0;   // since 1970; unique in the partition
-  std::uint64_t shard_ms = 0;  // shard time, by which records age
+  std::uint64_t offset = 0;  // from 0, without gaps
+  std::uint64_t bytes = 0;   // of all earlier records
+  // The record's sequence number: its time in microseconds since 1970, but above that of all
+  // earlier records. Unlike the offset, it survives a restore.
+  std::uint64_t time_us = 0;
+  std::uint64_t shard_ms = 0;  // on the clock by which records age; see StreamState::GetAgeClock()
 
   // Whether no field is below that of `bound`.
   [[nodiscard]] bool Reaches(const Position& bound) const {
@@ -28,6 +34,18 @@ struct Position {
   }
 
   bool operator==(const Position&) const = default;
+};
+
+// The fields of a record that exist since cluster format 13.
+struct RecordDetails {
+  // By how much the sequence number is ahead of the time, after a clock was set back.
+  std::uint64_t lead_us = 0;
+  std::uint64_t original_lead_us = 0;  // the same for Record::original_time_us
+  // Of a queue's dead letter, which does not expire itself.
+  std::uint64_t original_expires_at_ms = kNever;
+  std::uint32_t attempts = 0;
+
+  bool operator==(const RecordDetails&) const = default;
 };
 
 // Holds views only.
@@ -39,10 +57,13 @@ struct Record {
   Id only_for = 0;                       // not 0: a retried dead letter, for this queue alone
   std::string_view reason = {};          // of a dead letter
   std::span<const std::uint8_t> encoded = {};
-  std::uint64_t original_time_us = 0;  // not 0: of the record that this is a copy of
+  std::uint64_t original_time_us = 0;  // not 0: the sequence number of the record that this copies
+  RecordDetails details = {};
 
+  // When it was stored, in microseconds since 1970.
+  [[nodiscard]] std::uint64_t GetTimeUs() const { return position.time_us - details.lead_us; }
   [[nodiscard]] std::uint64_t GetOriginalTimeUs() const {
-    return original_time_us != 0 ? original_time_us : position.time_us;
+    return original_time_us != 0 ? original_time_us - details.original_lead_us : GetTimeUs();
   }
   // The lowest position that the next record can have.
   [[nodiscard]] Position GetEnd() const {
@@ -52,6 +73,9 @@ struct Record {
   // What is left of the expiry interval, at least 1; or mqtt::kNoExpiry.
   [[nodiscard]] std::uint32_t GetSecondsLeft(std::uint64_t message_ms) const;
 };
+
+// What is left until `expires_at_ms`, rounded up; or mqtt::kNoExpiry.
+[[nodiscard]] std::uint32_t CountSecondsLeft(std::uint64_t expires_at_ms, std::uint64_t message_ms);
 
 // Ignores `record.encoded`.
 void WriteRecord(FieldWriter& out, const Record& record);

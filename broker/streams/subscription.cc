@@ -40,18 +40,44 @@ std::optional<std::uint64_t> SubtractAge(std::string_view age, std::uint64_t tim
 
 }  // namespace
 
-std::optional<std::uint64_t> ParseStart(std::string_view text, std::uint64_t now_us) {
+std::optional<std::uint64_t> ParseTime(std::string_view text, std::uint64_t now_us) {
   if (text == "earliest") return 0;
   if (text == "latest") return kLatest;
   if (text.starts_with('-')) return SubtractAge(text.substr(1), now_us);
   std::string_view rest = text;
   const std::optional<std::uint64_t> number = TakeNumber(rest);
-  if (!number || rest.empty()) return number;
+  if (!number) return std::nullopt;
+  if (rest.empty()) return *number * (text.size() == 10 ? 1'000'000 : text.size() == 13 ? 1000 : 1);
   absl::Time time;
   if (*number > 9999 || !absl::ParseTime(absl::RFC3339_full, std::string(text), &time, nullptr)) {
     return std::nullopt;
   }
   return static_cast<std::uint64_t>(std::max<std::int64_t>(absl::ToUnixMicros(time), 0));
+}
+
+std::vector<ReaderStart> ParseStart(std::string_view text, std::uint32_t partitions,
+                                    std::uint64_t now_us) {
+  using Kind = ReaderStart::Kind;
+  std::vector<ReaderStart> starts(partitions, {Kind::kOffset, kLatest});
+  std::optional<std::uint64_t> time_us;
+  for (std::size_t begin = 0; begin <= text.size();) {
+    const std::string_view item = text.substr(begin, text.find(',', begin) - begin);
+    begin += item.size() + 1;
+    std::string_view rest = item;
+    const std::optional<std::uint64_t> partition = TakeNumber(rest);
+    if (partition && rest.starts_with(':')) {
+      rest.remove_prefix(1);
+      const std::optional<std::uint64_t> offset = TakeNumber(rest);
+      if (!offset || !rest.empty() || *partition >= partitions) return {};
+      starts[*partition].offset = *offset;
+    } else if (time_us || !(time_us = ParseTime(item, now_us))) {
+      return {};
+    }
+  }
+  if (time_us.value_or(kLatest) == kLatest) return starts;
+  std::ranges::replace(starts, ReaderStart{Kind::kOffset, kLatest},
+                       ReaderStart{Kind::kTime, 0, *time_us});
+  return starts;
 }
 
 Target ResolveSubscription(const Catalog& catalog, std::string_view subscription, bool has_tenant) {
@@ -79,14 +105,14 @@ Target ResolveSubscription(const Catalog& catalog, std::string_view subscription
     if (!filter.empty() && filter != queue->filter) return {"the filter is not the queue's filter"};
     return join(*queue);
   }
-  std::string_view start;
-  if (const std::size_t at = name.find('@'); at != std::string_view::npos) {
-    start = name.substr(at + 1);
-    name = name.substr(0, at);
-    if (!ParseStart(start, 0)) return {kStartRule};
-  }
-  const Stream* const stream = catalog.FindStream(name);
+  const std::size_t at = name.find('@');
+  const Stream* const stream = catalog.FindStream(name.substr(0, at));
   if (stream == nullptr) return {"there is no stream with this name"};
+  std::string_view start;
+  if (at != std::string_view::npos) {
+    start = name.substr(at + 1);
+    if (ParseStart(start, stream->partitions, 0).empty()) return {kStartRule};
+  }
   return {nullptr, stream, nullptr, filter, start};
 }
 

@@ -5,16 +5,21 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "broker/streams/catalog.h"
+#include "broker/streams/reader_position.h"
 
 namespace tern::streams {
 
 inline constexpr std::string_view kStreamPrefix = "$stream/";
 inline constexpr std::string_view kQueuePrefix = "$queue/";
 inline constexpr std::uint64_t kLatest = kNever;
+inline constexpr const char* kTimeRule =
+    "expected earliest, latest, a Unix time, an RFC 3339 time or an age such as -1h";
 inline constexpr const char* kStartRule =
-    "the start must be earliest, latest, Unix microseconds, an RFC 3339 time or an age such as -1h";
+    "the start must be earliest, latest, a Unix time, an RFC 3339 time, an age such as -1h, or "
+    "PARTITION:OFFSET with a partition that the stream has";
 
 // Nobody may publish there while a stream or queue is defined.
 [[nodiscard]] constexpr bool IsReservedTopic(std::string_view topic) {
@@ -27,7 +32,12 @@ inline constexpr const char* kStartRule =
 }
 
 // Returns Unix microseconds: 0 for "earliest", and kLatest for "latest". Empty if it is malformed.
-[[nodiscard]] std::optional<std::uint64_t> ParseStart(std::string_view text, std::uint64_t now_us);
+// A number with ten digits is in seconds, and one with thirteen in milliseconds.
+[[nodiscard]] std::optional<std::uint64_t> ParseTime(std::string_view text, std::uint64_t now_us);
+// Returns the start in each partition. `text` is a list, separated by commas, of PARTITION:OFFSET
+// and at most one time for the other partitions, by default "latest". Empty if it is malformed.
+[[nodiscard]] std::vector<ReaderStart> ParseStart(std::string_view text, std::uint32_t partitions,
+                                                  std::uint64_t now_us);
 
 // Points into the catalog and the subscription.
 struct Target {

@@ -30,6 +30,8 @@ inline constexpr directory::FormatVersion kOnlyShardElects(13);
 inline constexpr directory::FormatVersion kProbesLinks(13);
 // A queue may have a prefetch, and the node of each member times its jobs.
 inline constexpr directory::FormatVersion kMembersTimeJobs(13);
+// Shards upgrade their streams (UpgradeStreamsEntry), and readers save offsets.
+inline constexpr directory::FormatVersion kUpgradesStreams(13);
 
 // Whether the directory's leader leads the cluster's only shard, as nodes of release 0.8 expect.
 [[nodiscard]] inline bool ShardFollowsDirectory(std::uint32_t shards,

@@ -47,6 +47,7 @@ void CheckRecords(const std::span<const std::uint8_t> page) {
     Record again;
     Expect(TakeRecord(written, again) && written.empty() && again.position == record.position &&
                again.message.topic == record.message.topic && again.reason == record.reason &&
+               again.details == record.details &&
                std::ranges::equal(again.message.payload, record.message.payload),
            "a record is read as it was written");
   }
@@ -68,7 +69,7 @@ void CheckTenantFilter(const std::string& filter) {
 
 void CheckText(std::string_view text) {
   constexpr std::uint64_t kNowUs = 1'800'000'000'000'000;
-  const auto start = ParseStart(text, kNowUs);
+  const auto start = ParseTime(text, kNowUs);
   Expect(!start || !text.starts_with('-') || *start <= kNowUs, "an age is not in the future");
   CheckTenantFilter(std::string("$tenant/").append(text));
   if (!mqtt::ValidTopicFilter(text)) return;
@@ -78,7 +79,10 @@ void CheckText(std::string_view text) {
     return Expect((target.error != nullptr) == IsReservedTopic(text), "only reserved topics fail");
   }
   Expect(target.error == nullptr && MayNameStream(text), "only the prefixes name a stream");
-  Expect(target.start.empty() || ParseStart(target.start, kNowUs), "the start is valid");
+  Expect(
+      target.start.empty() || ParseStart(target.start, target.stream->partitions, kNowUs).size() ==
+                                  target.stream->partitions,
+      "the start is valid");
 }
 
 }  // namespace

@@ -32,6 +32,8 @@ tern_test(session
     shared_rights_test.cc
     stream_queue_test.cc
     stream_reader_test.cc
+    stream_retention_test.cc
+    stream_time_test.cc
     tenant_test.cc
     trace_test.cc
     will_test.cc

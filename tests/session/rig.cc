@@ -260,13 +260,14 @@ Rig::Rig(const Options& options)
                  options.hooks != nullptr ? options.hooks->MakeLoginProvider() : nullptr) {
   if (options.accounts != nullptr) authority_.UseAccounts(*options.accounts);
   store_ = std::make_unique<replica::ShardLoops>(
-      replica::ShardLoops::Environment{.epochs = epochs_,
-                                       .index = index_,
-                                       .settings = settings_,
-                                       .shards = options.shards,
-                                       .loops = static_cast<std::uint32_t>(options.workers),
-                                       .store = {.leader = {.seed = 1}},
-                                       .loop = VirtualTime()},
+      replica::ShardLoops::Environment{
+          .epochs = epochs_,
+          .index = index_,
+          .settings = settings_,
+          .shards = options.shards,
+          .loops = static_cast<std::uint32_t>(options.workers),
+          .store = {.leader = {.seed = 1, .read_wall_us = options.read_wall_us}},
+          .loop = VirtualTime()},
       [&options](net::Loop& loop, group::Transport*) {
         return std::make_unique<replica::InstantHosting>(options.shards, &loop);
       });

@@ -118,6 +118,7 @@ class Rig {
     std::uint32_t shards = 4;
     bool reads_retained_floors = true;  // false: an ephemeral SUBACK never waits for the store
     std::function<void(Sessions::Environment&)> configure = nullptr;
+    std::uint64_t (*read_wall_us)() = nullptr;  // of the store
   };
 
   Rig() : Rig(Options{}) {}

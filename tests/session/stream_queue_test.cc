@@ -349,9 +349,7 @@ TEST_F(QueueMember, RetriedDeadLettersDisplaceNoUnfinishedMessage) {
     Fail(member, "1", mqtt::Reason::kPayloadFormatInvalid);
   }
   PublishNumbers("s/", 1);
-  rig.store().first().store().router().CallStream(
-      {0, 99, 1}, {1, 0, streams::call::Retry{{2}, streams::kNever}});
-  Pass(20);
+  CallLeader(streams::call::Retry{{2}, streams::kNever});
   EXPECT_THAT(Drain(member), ElementsAre("8", "0", "1"));
   EXPECT_EQ(state().FindQueue({2})->lost, 0U);
   EXPECT_THAT(ReadAll("q.dead"), SizeIs(6));

@@ -14,10 +14,12 @@ using testing::UnorderedElementsAreArray;
 using StreamReader = StreamRig;
 
 TEST(StreamStart, HasFiveForms) {
-  const auto parse = [](std::string_view text) { return streams::ParseStart(text, 9'000'000'000); };
+  const auto parse = [](std::string_view text) { return streams::ParseTime(text, 9'000'000'000); };
   EXPECT_EQ(parse("earliest"), 0U);
   EXPECT_EQ(parse("latest"), streams::kLatest);
   EXPECT_EQ(parse("1700000000000001"), 1'700'000'000'000'001U);
+  EXPECT_EQ(parse("1700000001"), 1'700'000'001'000'000U);
+  EXPECT_EQ(parse("1700000000001"), 1'700'000'000'001'000U);
   EXPECT_EQ(parse("1970-01-01T01:00:01.5+01:00"), 1'500'000U);
   EXPECT_EQ(parse("-1h30m1ms"), 3'599'999'000U);
   EXPECT_EQ(parse("-9223372036854775807d"), 0U);
@@ -48,6 +50,23 @@ TEST_F(StreamReader, StartsAtATimeAndFilters) {
   Peer& reader = Connect("b");
   EXPECT_EQ(TrySubscribe(reader, "$stream/s/s/3", mqtt::QoS::k2, times[1]), 1);
   EXPECT_THAT(Drain(reader), ElementsAre("11", "19"));
+}
+
+TEST_F(StreamReader, StartsAtTheOffsetOfADelivery) {
+  Define(8);
+  PublishNumbers("s/", 16, 2);
+  const Texts offsets = Drain(Join("a", "$stream/s@earliest/s/1"), "ternmq-offset");
+  ASSERT_THAT(offsets, SizeIs(8));
+  Peer& alone = Join("b", "$stream/s@" + offsets[6]);
+  EXPECT_THAT(Drain(alone), ElementsAre("13", "15"));
+  EXPECT_THAT(Drain(Join("c", "$stream/s@earliest," + offsets[6])), SizeIs(8 + 2));
+  Peer& beyond = Join("d", "$stream/s@" + offsets[6] + "00");
+  const Texts live = PublishNumbers("s/", 2, 2);
+  EXPECT_THAT(Drain(alone), UnorderedElementsAreArray(live));
+  EXPECT_THAT(Drain(beyond), UnorderedElementsAreArray(live));
+  for (const char* bad : {"8:0", "0:", "0:1:2", "0:1,", "latest,earliest", ":1"}) {
+    EXPECT_EQ(TrySubscribe(beyond, std::string("$stream/s@") + bad), 0x8F) << bad;
+  }
 }
 
 TEST_F(StreamReader, HoldsOnlyFourPagesOfManyPartitions) {

@@ -18,6 +18,7 @@ class StreamRig : public testing::Test {
   using Texts = std::vector<std::string>;
 
   StreamRig() {
+    wall_offset_us = 1'750'000'000'000'000;
     const streams::Retention retention{streams::kNever, 1U << 30U};
     using Role = streams::Stream::Role;
     defined.last_id = 3;
@@ -127,7 +128,18 @@ class StreamRig : public testing::Test {
   // The shard of each first partition.
   const replica::StreamState& state() { return rig.store().first().view().shard(0).streams(); }
 
-  Rig rig{{.settings = {}, .reactors = 2, .workers = 2}};
+  // Sends a call of the admin API to the shard of each first partition.
+  void CallLeader(decltype(streams::Call::body) body) {
+    rig.store().first().store().router().CallStream({0, 99, 1}, {++calls, 0, std::move(body)});
+    Pass(20);
+  }
+  static std::uint64_t ReadWallUs() {
+    return static_cast<std::uint64_t>(wall_offset_us) + Rig::ReadClock() * 1000;
+  }
+
+  static inline std::int64_t wall_offset_us = 0;
+  std::uint64_t calls = 0;
+  Rig rig{{.settings = {}, .reactors = 2, .workers = 2, .read_wall_us = &ReadWallUs}};
   Peer& source = rig.Connect("source");
   streams::Definitions defined;
   std::uint32_t packet_size_max = mqtt::kMaxPacketSize;

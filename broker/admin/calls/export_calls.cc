@@ -13,6 +13,7 @@
 #include "broker/admin/calls/stored_message.h"
 #include "broker/routing/dollar_filter.h"
 #include "broker/store/protocol/shard_map.h"
+#include "broker/streams/subscription.h"
 #include "storage/base/fields.h"
 
 namespace tern::admin {
@@ -24,8 +25,21 @@ using Kind = Outcome::Kind;
 // Retained messages that are looked at in one turn.
 constexpr std::uint32_t kExportSliceMessages = 16;
 
-void ShowSession(const replica::Shard& shard, const replica::SessionRecord& record,
-                 v1::StoredSession& session) {
+// Offsets do not survive a restore, so a backup has only sequence numbers.
+void ShowPosition(const streams::Catalog& catalog, std::span<const std::uint64_t> numbers,
+                  v1::Subscription& subscription) {
+  if (numbers.empty()) return;
+  const streams::Stream* const stream =
+      streams::ResolveSubscription(catalog, subscription.filter()).stream;
+  // If its stream is deleted, it reads the next one of that name from the beginning.
+  if (stream == nullptr) return subscription.mutable_position()->add_times_us(0);
+  for (const streams::ReaderStart& start : streams::DecodePosition(numbers, *stream).partitions) {
+    subscription.mutable_position()->add_times_us(start.time_us);
+  }
+}
+
+void ShowSession(const streams::Catalog& catalog, const replica::Shard& shard,
+                 const replica::SessionRecord& record, v1::StoredSession& session) {
   session.set_client_id(record.client_id);
   session.set_user_name(record.user_name);
   session.set_session_expiry_s(record.expiry_s);
@@ -37,9 +51,7 @@ void ShowSession(const replica::Shard& shard, const replica::SessionRecord& reco
     subscription.set_retain_as_published(kept.options.retain_as_published);
     subscription.set_subscription_identifier(kept.options.identifier);
     subscription.set_durable(true);
-    for (const std::uint64_t time_us : shard.streams().FindPositions(record.id, text)) {
-      subscription.mutable_position()->add_times_us(time_us);
-    }
+    ShowPosition(catalog, shard.streams().FindPositions(record.id, text), subscription);
   }
   for (const auto& [packet_id, received] : record.received) {
     session.add_received_packet_ids(packet_id);
@@ -60,11 +72,12 @@ struct Begun {
 };
 
 // On the store's loop. Nothing: there is no such session.
-std::optional<Begun> Begin(const replica::StoreView& leader, const std::string& client_id) {
+std::optional<Begun> Begin(const streams::Catalog& catalog, const replica::StoreView& leader,
+                           const std::string& client_id) {
   const replica::SessionRecord* record = leader.FindSession(client_id);
   if (record == nullptr) return std::nullopt;
   Begun begun;
-  ShowSession(leader.OfClient(client_id).state(), *record, begun.session);
+  ShowSession(catalog, leader.OfClient(client_id).state(), *record, begun.session);
   begun.place = {replica::ShardOf(client_id, leader.shards()), record->id, 1,
                  record->queue.last_sequence()};
   return begun;
@@ -97,8 +110,9 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
   std::optional<QueuePlace> place;
   if (request.cursor().empty()) {
     replica::ShardLoop& store = node.store().OfClient(request.client_id());
-    auto begun = Ask(store.loop(), [&leader = store.view(), client_id = request.client_id()] {
-      return Begin(leader, client_id);
+    auto begun = Ask(store.loop(), [&leader = store.view(), client_id = request.client_id(),
+                                    catalog = node.store().shared().catalog_source.Get()] {
+      return Begin(*catalog, leader, client_id);
     });
     if (!begun) return TooSlow();
     if (!*begun || node.LacksTenant(request.client_id()))

@@ -123,8 +123,8 @@ class SinkService {
   }
 
   Outcome Seek(const Found& found, const v1::SeekSinkRequest& request, v1::SinkInfo& response) {
-    const auto start_us = streams::ParseStart(request.start(), session::ReadWallTimeUs());
-    if (!start_us) return {Outcome::Kind::kInvalid, streams::kStartRule};
+    const auto start_us = streams::ParseTime(request.start(), session::ReadWallTimeUs());
+    if (!start_us) return {Outcome::Kind::kInvalid, std::string("start: ") + streams::kTimeRule};
     if (!found.sink.is_paused) {
       return {Outcome::Kind::kConflict,
               "only a paused sink can seek; run 'ternctl sink pause " + request.name() +
@@ -140,8 +140,10 @@ class SinkService {
     std::vector<streams::Call> calls;
     for (std::uint32_t partition = 0; partition < found.stream.partitions; ++partition) {
       calls.push_back({0, found.stream.ShardOf(partition, found.catalog->shards()),
-                       streams::call::Read{
-                           .key = {found.stream.id, partition}, .from = from, .records_max = 0}});
+                       streams::call::Read{.key = {found.stream.id, partition},
+                                           .from = from,
+                                           .records_max = 0,
+                                           .is_by_time = HasFormat13(node_)}});
     }
     const std::vector<StreamReply> starts = CallShards(node_, calls);
     for (std::uint32_t partition = 0; partition < found.stream.partitions; ++partition) {

@@ -122,6 +122,14 @@ Outcome ExportRecords(const RemotePartition& partition, const v1::ExportRecordsR
     if (only_for != nullptr) stored.set_only_for(only_for->name);
     if (!record.reason.empty()) stored.set_reason(std::string(record.reason));
     if (record.original_time_us != 0) stored.set_original_time_us(record.original_time_us);
+    const streams::RecordDetails& details = record.details;
+    if (details.lead_us != 0) stored.set_lead_us(details.lead_us);
+    if (details.original_lead_us != 0) stored.set_original_lead_us(details.original_lead_us);
+    if (details.attempts != 0) stored.set_attempts(details.attempts);
+    if (details.original_expires_at_ms != streams::kNever) {
+      stored.set_original_expires_in_s(
+          streams::CountSecondsLeft(details.original_expires_at_ms, page->message_ms));
+    }
   }
   return {};
 }
@@ -134,6 +142,10 @@ std::string CheckImportedRecord(const RemotePartition& partition, const v1::Stor
   }
   if (record.original_time_us() >= kYear9999Us)
     return "original_time_us: expected Unix microseconds";
+  if (record.lead_us() > record.time_us() ||
+      record.original_lead_us() > record.original_time_us()) {
+    return "lead_us, original_lead_us: expected no more than the time";
+  }
   if (std::string problem = ProblemOf(record.message()); !problem.empty()) return problem;
   if (record.message().publisher().size() > kImportedPublisherBytesMax)
     return "publisher: too long";
@@ -208,8 +220,17 @@ class RecordImport {
       record.only_for = GetOnlyFor(*stored);
       record.reason = stored->reason();
       record.original_time_us = stored->original_time_us();
+      record.details = {stored->lead_us(), stored->original_lead_us(),
+                        stored->has_original_expires_in_s()
+                            ? stored->original_expires_in_s() * std::uint64_t{1000}
+                            : streams::kNever,
+                        stored->attempts()};
       // The record gets a later time, but sinks still write this one.
-      if (time_us < before.end.time_us) record.original_time_us = record.GetOriginalTimeUs();
+      if (time_us < before.end.time_us && record.original_time_us == 0) {
+        record.original_time_us = time_us;
+        record.details.original_lead_us = record.details.lead_us;
+      }
+      if (!HasFormat13(partition_.node)) record.details = {};
       streams::WriteRecord(out, record);
     }
     const StreamReply reply =
@@ -224,7 +245,7 @@ class RecordImport {
     response_.set_appended(static_cast<std::uint32_t>(reply->count));
     response_.set_retimed(before.end.time_us > missing_.begin()->first ||
                           reply->next.time_us > missing_.rbegin()->first + 1);
-    response_.set_overflows(reply->next.bytes - before.first.bytes >
+    response_.set_overflows(reply->next.bytes - before.first.bytes + before.kept_bytes >
                             stream.retention.max_bytes / stream.partitions);
     return true;
   }

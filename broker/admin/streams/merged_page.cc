@@ -25,12 +25,16 @@ struct MergeCursor {
   std::uint64_t uid = 0;
   std::uint64_t from_us = 0;
   std::uint64_t to_us = streams::kNever;
-  std::vector<std::uint64_t> offsets;
+  std::vector<std::uint64_t> offsets = {};
+  std::vector<bool> is_by_time = {};  // `from_us` applies to the partition
 
   [[nodiscard]] std::string Encode() const {
     FieldWriter out;
     for (const std::uint64_t number : {uid, from_us, to_us}) out.Put(number);
     for (const std::uint64_t offset : offsets) out.Put(offset);
+    if (from_us != 0 && std::count(is_by_time.begin(), is_by_time.end(), false) != 0) {
+      for (const bool each : is_by_time) out.Put(static_cast<std::uint64_t>(each));
+    }
     return CursorText(out.Take());
   }
 
@@ -40,6 +44,11 @@ struct MergeCursor {
     for (std::uint64_t* number : {&uid, &from_us, &to_us}) *number = in.Get<std::uint64_t>();
     while (in.left() != 0) offsets.push_back(in.Get<std::uint64_t>());
     if (!in.ok()) return {Outcome::Kind::kInvalid, "cursor: expected next or resume of a page"};
+    is_by_time.assign(stream.partitions, true);
+    if (offsets.size() == 2 * is_by_time.size()) {
+      is_by_time.assign(offsets.begin() + stream.partitions, offsets.end());
+      offsets.resize(stream.partitions);
+    }
     if (uid == stream.uid && offsets.size() == stream.partitions) return {};
     return {Outcome::Kind::kConflict,
             "cursor: it belongs to another stream, or the stream was recreated or restored"};
@@ -50,17 +59,17 @@ Outcome MakeFirstCursor(NodeCalls& node, const std::shared_ptr<const streams::Ca
                         const streams::Stream& stream, const v1::ReadStreamRequest& request,
                         MergeCursor& cursor) {
   const std::uint64_t now_us = session::ReadWallTimeUs();
-  const auto from =
-      streams::ParseStart(request.from().empty() ? "earliest" : request.from(), now_us);
-  const auto to = streams::ParseStart(request.to().empty() ? "latest" : request.to(), now_us);
-  if (!from || !to) {
-    return {Outcome::Kind::kInvalid, std::string(from ? "to" : "from") +
-                                         ": expected earliest, latest, Unix microseconds, an RFC "
-                                         "3339 time or an age such as -1h"};
+  const std::vector<streams::ReaderStart> starts = streams::ParseStart(
+      request.from().empty() ? "earliest" : request.from(), stream.partitions, now_us);
+  if (starts.empty()) return {Outcome::Kind::kInvalid, std::string("from: ") + streams::kStartRule};
+  const auto to = streams::ParseTime(request.to().empty() ? "latest" : request.to(), now_us);
+  if (!to) return {Outcome::Kind::kInvalid, std::string("to: ") + streams::kTimeRule};
+  cursor = {stream.uid, 0, *to};
+  for (const streams::ReaderStart& start : starts) {
+    cursor.from_us = std::max(cursor.from_us, start.time_us);
+    cursor.offsets.push_back(start.offset);
+    cursor.is_by_time.push_back(start.kind == streams::ReaderStart::Kind::kTime);
   }
-  const bool is_at_end = *from == streams::kLatest;
-  cursor = {stream.uid, is_at_end ? 0 : *from, *to,
-            std::vector(stream.partitions, is_at_end ? streams::kNever : 0)};
   if (cursor.from_us > cursor.to_us) return {Outcome::Kind::kInvalid, "to: it is before from"};
   if (request.to() != "latest") return {};
   // By the records' own times, which this node's clock may not have reached.
@@ -77,6 +86,7 @@ Outcome MakeFirstCursor(NodeCalls& node, const std::shared_ptr<const streams::Ca
 // The records of one partition that were fetched and not yet merged.
 struct MergeInput {
   StreamReply reply;
+  std::uint64_t fetched_us = 0;
   std::span<const std::uint8_t> rest;
   streams::Record head;
   bool has_head = false;
@@ -87,16 +97,24 @@ struct MergeInput {
     return has_head ? head.position.offset : reply->next.offset;
   }
 
-  // No remaining record is older than this.
+  // No remaining record is older than this. A time that is later than the record's age allows comes
+  // from a clock that was ahead, and must not hide the records behind it.
   [[nodiscard]] std::uint64_t GetTimeBound() const {
     if (reply == nullptr) return 0;
-    if (has_head) return head.position.time_us;
-    return reply->has_more ? reply->next.time_us : streams::kNever;
+    if (!has_head && !reply->has_more) return streams::kNever;
+    const std::uint64_t time_us = has_head ? head.GetTimeUs() : reply->next.time_us;
+    const std::uint64_t stored_ms = (has_head ? head.position : reply->next).shard_ms;
+    if (reply->age_clock_ms == 0) return time_us;
+    const std::uint64_t age_us =
+        (reply->age_clock_ms - std::min(reply->age_clock_ms, stored_ms)) * 1000;
+    const std::uint64_t aged_us = fetched_us - std::min(fetched_us, age_us);
+    if (time_us <= aged_us + streams::kClockSkewUs) return time_us;
+    return aged_us - std::min(aged_us, streams::kClockSkewUs);
   }
 
   void ShowHead(std::uint32_t payload_bytes_max, v1::StreamMessage& shown) const {
     const mqtt::MessageView& message = head.message;
-    *shown.mutable_time() = ShowRecordTime(head.position.time_us);
+    *shown.mutable_time() = ShowRecordTime(head.GetTimeUs());
     shown.set_offset(head.position.offset);
     shown.set_topic(std::string(message.topic));
     shown.set_qos(static_cast<std::uint32_t>(message.qos));
@@ -120,7 +138,9 @@ bool RefillMergeInputs(NodeCalls& node, const streams::Stream& stream, streams::
   for (std::uint32_t partition = 0; partition < stream.partitions; ++partition) {
     if (inputs[partition].has_head || inputs[partition].GetTimeBound() >= cursor.to_us) continue;
     read.key = {stream.id, partition};
-    read.from = {.offset = cursor.offsets[partition], .time_us = cursor.from_us};
+    read.from = {.offset = cursor.offsets[partition],
+                 .time_us = cursor.is_by_time[partition] ? cursor.from_us : 0};
+    read.is_by_time = HasFormat13(node);
     calls.push_back({0, stream.ShardOf(partition, node.store().shards()), read});
     partitions.push_back(partition);
   }
@@ -129,6 +149,7 @@ bool RefillMergeInputs(NodeCalls& node, const streams::Stream& stream, streams::
     if (replies[i] == nullptr) return false;
     MergeInput& input = inputs[partitions[i]];
     input.reply = replies[i];
+    input.fetched_us = session::ReadWallTimeUs();
     input.rest = input.reply->records.bytes();
     cursor.offsets[partitions[i]] = input.Advance();
   }
@@ -171,12 +192,15 @@ Outcome ReadMergedPage(NodeCalls& node, const std::shared_ptr<const streams::Cat
       if (!RefillMergeInputs(node, stream, read, cursor, inputs)) return TooSlow();
       continue;
     }
-    v1::StreamMessage& shown = *response.add_messages();
-    shown.set_partition(static_cast<std::uint32_t>(oldest - inputs.begin()));
-    oldest->ShowHead(request.max_payload_bytes() == 0 ? UINT32_MAX : request.max_payload_bytes(),
-                     shown);
-    bytes += shown.ByteSizeLong();
-    cursor.offsets[shown.partition()] = oldest->Advance();
+    const auto partition = static_cast<std::uint32_t>(oldest - inputs.begin());
+    if (oldest->head.GetTimeUs() < cursor.to_us) {
+      v1::StreamMessage& shown = *response.add_messages();
+      shown.set_partition(partition);
+      oldest->ShowHead(request.max_payload_bytes() == 0 ? UINT32_MAX : request.max_payload_bytes(),
+                       shown);
+      bytes += shown.ByteSizeLong();
+    }
+    cursor.offsets[partition] = oldest->Advance();
   }
   if (!response.next().empty() || !is_past_end) response.set_resume(cursor.Encode());
   return {};

@@ -22,4 +22,9 @@ using StreamReply = std::shared_ptr<const streams::Reply>;
   return node.store().shared().catalog_source.Get();
 }
 
+// Whether calls may have the fields of cluster format 13.
+[[nodiscard]] inline bool HasFormat13(NodeCalls& node) {
+  return node.store().shared().catalog_source.has_format_13();
+}
+
 }  // namespace tern::admin

@@ -136,7 +136,9 @@ Outcome RetryDeadLetters(NodeCalls& node, const std::shared_ptr<const streams::C
     for (std::size_t i = 0; i < sent.size(); ++i) {
       if (replies[i] == nullptr) return TooSlow();
       response.set_retried(response.retried() + replies[i]->count);
-      if (replies[i]->has_more) calls.push_back(sent[i]);
+      if (!replies[i]->has_more) continue;
+      std::get<streams::call::Retry>(calls.emplace_back(sent[i]).body).from_offset =
+          replies[i]->next.offset;
     }
   }
   if (!calls.empty()) response.set_remaining(before.messages() - response.retried());

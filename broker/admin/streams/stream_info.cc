@@ -54,8 +54,8 @@ v1::StreamInfo SumStreamPartitions(const StreamStatus& status, const streams::St
     v1::StreamPartition& row = *info.add_partitions();
     row.set_partition(partition);
     row.set_shard(stream.ShardOf(partition, status.catalog->shards()));
-    row.set_messages(part->end.offset - part->first.offset);
-    row.set_bytes(part->end.bytes - part->first.bytes);
+    row.set_messages(part->CountRecords());
+    row.set_bytes(part->CountBytes());
     row.set_first_offset(part->first.offset);
     row.set_next_offset(part->end.offset);
     row.set_full(part->is_full);
@@ -63,9 +63,9 @@ v1::StreamInfo SumStreamPartitions(const StreamStatus& status, const streams::St
     info.set_bytes(info.bytes() + row.bytes());
     info.set_full(info.full() || row.full());
     if (row.messages() == 0) continue;
-    *row.mutable_oldest() = ShowRecordTime(part->first.time_us);
+    *row.mutable_oldest() = ShowRecordTime(part->GetOldestTimeUs());
     if (!info.has_oldest() || row.oldest() < info.oldest()) *info.mutable_oldest() = row.oldest();
-    *info.mutable_newest() = std::max(info.newest(), ShowRecordTime(part->end.time_us - 1));
+    *info.mutable_newest() = std::max(info.newest(), ShowRecordTime(part->GetNewestTimeUs()));
   }
   return info;
 }

@@ -46,7 +46,9 @@ void StreamProblems::Check(const StreamStatus& status, v1::NodeFindings& finding
   std::set<streams::Id> recently_appended;
   for (const auto& [key, part] : status.partitions) {
     if (part.is_full) full.insert(key.id);
-    if (part.first.offset != part.end.offset && part.end.time_us + kRecentEventUs > status.now_us) {
+    const std::uint64_t newest_us = part.GetNewestTimeUs();
+    if (part.CountRecords() != 0 &&
+        std::max(newest_us, status.now_us) - std::min(newest_us, status.now_us) < kRecentEventUs) {
       recently_appended.insert(key.id);
     }
   }

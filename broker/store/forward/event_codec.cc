@@ -33,7 +33,7 @@ using StreamSubscriptions = std::vector<session::StreamSubscription>;
 void VisitStreams(FieldEncoder& out, const std::shared_ptr<const StreamSubscriptions>& list) {
   out.List(*list, 11, [&out](const session::StreamSubscription& each) {
     out(each.text, PackOptions(each.options), each.options.identifier);
-    streams::PutField(out.writer(), each.times_us);
+    streams::PutField(out.writer(), each.position);
   });
 }
 
@@ -42,7 +42,7 @@ void VisitStreams(FieldDecoder& in, std::shared_ptr<const StreamSubscriptions>& 
   in.List(decoded, 11, [&in](session::StreamSubscription& each) {
     in(each.text);
     UnpackOptions(in, in.Get<std::uint8_t>(), each.options);
-    streams::GetFields(in, each.options.identifier, each.times_us);
+    streams::GetFields(in, each.options.identifier, each.position);
   });
   list = std::make_shared<const StreamSubscriptions>(std::move(decoded));
 }

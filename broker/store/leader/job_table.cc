@@ -21,7 +21,7 @@ void JobTable::Add(const streams::Record& record, std::uint32_t failures, bool i
   topic->second.last_offset = offset;
   const auto added =
       jobs_.emplace_hint(jobs_.end(), offset,
-                         Job{offset, topic, record.position.time_us, record.expires_at_ms,
+                         Job{offset, topic, record.GetTimeUs(), record.expires_at_ms,
                              static_cast<std::uint32_t>(record.encoded.size()), failures});
   if (!is_behind) Move(added->second, Stage::kReady);
 }

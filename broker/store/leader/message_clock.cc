@@ -107,7 +107,8 @@ void MessageClock::Update(std::uint64_t shard_ms) {
 
 std::int64_t MessageClock::GetNextDeadline() const {
   // A jump that is not logged before a crash would count as downtime.
-  const bool watches = context_.node.options.wall_offset_ms != nullptr && HasExpiringMessages();
+  const bool watches = context_.node.options.wall_offset_ms != nullptr &&
+                       (HasExpiringMessages() || !context_.state->streams().logs().empty());
   return watches ? next_check_ms_ : INT64_MAX;
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/store/leader/commit_pacer.h"
+#include "broker/store/leader/stream_pager.h"
 
 namespace tern::replica {
 namespace {
@@ -45,11 +46,19 @@ void StreamAppender::ProposeRequest(const request::Append& request, const Source
 }
 
 void StreamAppender::Move(const streams::Record& record, AppendEntry entry) {
-  entry.message = record.message;
-  entry.message.expiry_s = mqtt::kNoExpiry;
+  entry.message.expiry_s = std::exchange(entry.message, record.message).expiry_s;
   entry.time_us = GetTimeUs();
   entry.moved_end = record.GetEnd();
-  entry.original_time_us = record.GetOriginalTimeUs();
+  const bool is_copy = record.original_time_us != 0;
+  entry.original_time_us = is_copy ? record.original_time_us : record.position.time_us;
+  entry.details.original_lead_us = entry.original_time_us - record.GetOriginalTimeUs();
+  Propose(entry, {}, OtherProposal{});
+}
+
+void StreamAppender::Keep(const streams::Record& record, streams::PartitionKey key) {
+  AppendEntry entry{.targets = {key}, .cause = AppendEntry::Cause::kKeep};
+  entry.message.topic = record.message.topic;
+  entry.message.payload = record.encoded;
   Propose(entry, {}, OtherProposal{});
 }
 
@@ -60,7 +69,11 @@ void StreamAppender::Import(const streams::Record& record, streams::PartitionKey
                     .cause = AppendEntry::Cause::kImport,
                     .only_for = record.only_for,
                     .reason = record.reason,
-                    .original_time_us = record.original_time_us};
+                    .original_time_us = record.original_time_us,
+                    .details = record.details};
+  if (entry.details.original_expires_at_ms != streams::kNever) {
+    entry.details.original_expires_at_ms += context_.message_ms;
+  }
   Propose(entry, {}, OtherProposal{});
 }
 
@@ -71,6 +84,7 @@ void StreamAppender::Await(std::function<void()> done) {
 void StreamAppender::Propose(AppendEntry& entry, const SharedBytes& shared_payload,
                              Proposal&& proposal, group::Urgency urgency) {
   entry.body = 0;
+  if (context_.node.format < life::kUpgradesStreams) entry.details = {};
   if (body_writer_.IsLarge(entry.message.payload.size())) {
     entry.body = body_writer_.Add(SharePayload(entry.message, shared_payload), /*resident=*/true);
     entry.message.payload = {};
@@ -81,10 +95,8 @@ void StreamAppender::Propose(AppendEntry& entry, const SharedBytes& shared_paylo
 }
 
 std::uint64_t StreamAppender::GetTimeUs() {
-  if (time_us_ != 0) return time_us_;
-  const auto read_clock = context_.node.options.read_wall_us;
-  return time_us_ = read_clock != nullptr ? read_clock()
-                                          : static_cast<std::uint64_t>(context_.now_ms) * 1000;
+  if (time_us_ == 0) time_us_ = ReadWallTimeUs(context_);
+  return time_us_;
 }
 
 }  // namespace tern::replica

@@ -20,8 +20,10 @@ class StreamAppender {
   void Append(const request::Append& request, const Source& source);
   // For an item of this shard's own outbox, whose waiter then counts an arrival.
   void AppendFor(std::uint32_t waiter, const request::Append& request, const Source& source);
-  // Appends a copy of a record to the entry's target. The copy does not expire.
+  // Appends a copy of a record to the entry's target, with the expiry interval of the entry.
   void Move(const streams::Record& record, AppendEntry entry);
+  // See StreamLog::Keep().
+  void Keep(const streams::Record& record, streams::PartitionKey key);
   // Appends a record with its own time.
   void Import(const streams::Record& record, streams::PartitionKey key);
   // Calls `done` when everything above is applied.

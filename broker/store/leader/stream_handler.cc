@@ -11,6 +11,8 @@ namespace {
 // Scanned by one shard in a turn.
 constexpr std::int64_t kStreamBytesPerTurn = std::int64_t{512} << 10U;
 constexpr std::int64_t kOvertakenWarningIntervalMs = 10'000;
+// How far the position of a reader with a filter, and so its lag, may be out of date.
+constexpr std::int64_t kReadReportMs = 5000;
 
 }  // namespace
 
@@ -43,15 +45,22 @@ void StreamHandler::StepDown() {
   watches_.clear();
   sinks_.clear();
   tails_.clear();
-  has_all_members_ = false;
+  has_all_members_ = has_proposed_upgrade_ = false;
   deadline_ms_ = INT64_MAX;
 }
 
 void StreamHandler::Flush() {
+  if (context_.node.format >= life::kUpgradesStreams && !context_.state->streams().is_upgraded() &&
+      !std::exchange(has_proposed_upgrade_, true)) {
+    proposals_.Add(UpgradeStreamsEntry{}, OtherProposal{});
+  }
   UpdateQueues();
   AnswerSinks();
   std::erase_if(tails_, [this](const auto& tail) {
-    if (GetLog(tail.first).end().offset == tail.second.end_offset) return tail.second.reads.empty();
+    if (GetLog(tail.first).end().offset == tail.second.end_offset &&
+        context_.now_ms < tail.second.due_ms) {
+      return tail.second.reads.empty();
+    }
     for (const CallKey call : tail.second.reads) ContinueRead(call);
     return true;
   });
@@ -67,6 +76,7 @@ void StreamHandler::Flush() {
       deadline_ms_ = std::min(deadline_ms_, queue.Run(has_all_members_));
     }
   } while (pager_.is_busy() && budget > 0);
+  for (const auto& [key, tail] : tails_) deadline_ms_ = std::min(deadline_ms_, tail.due_ms);
   AnswerWatches();
 }
 
@@ -86,7 +96,7 @@ void StreamHandler::AnswerWatches() {
 }
 
 void StreamHandler::Serve(CallKey call, const streams::call::Cancel& /*cancel*/) {
-  if (const auto read = reads_.extract(call)) tails_[read.mapped()->key].reads.erase(call);
+  if (const auto read = reads_.extract(call)) tails_[read.mapped()->read.key].reads.erase(call);
   if (const auto member = members_.extract(call)) {
     const auto queue = queues_.find(member.mapped());
     if (queue != queues_.end()) queue->second.RemoveMember(call);
@@ -108,39 +118,48 @@ void StreamHandler::Serve(CallKey call, const streams::call::Read& read) {
                {"partition", read.key.partition},
                {"skipped", first - read.from.offset}});
   }
-  auto& open = reads_[call] = std::make_shared<streams::call::Read>(read);
-  if (read.from.offset == streams::kNever) open->from = GetLog(read.key).end();
+  auto& open = reads_[call] =
+      std::make_shared<OpenRead>(OpenRead{read, context_.now_ms + kReadReportMs});
+  if (read.from.offset == streams::kNever) open->read.from = GetLog(read.key).end();
   ContinueRead(call);
 }
 
 void StreamHandler::ContinueRead(CallKey call) {
-  const auto open = reads_.find(call);
-  if (open == reads_.end()) return;
-  pager_.Read(*open->second, [this, call, weak = std::weak_ptr(open->second)](const auto& scan) {
-    const std::shared_ptr<streams::call::Read> read = weak.lock();
-    if (read == nullptr) return;  // cancelled
+  const auto found = reads_.find(call);
+  if (found == reads_.end()) return;
+  const auto take_page = [this, call, weak = std::weak_ptr(found->second)](const StreamScan& scan) {
+    const std::shared_ptr<OpenRead> open = weak.lock();
+    if (open == nullptr) return;  // cancelled
+    streams::call::Read& read = open->read;
     streams::Position next = scan.next();
     next.offset = scan.from().offset;
-    next.time_us = std::max(next.time_us, read->from.time_us);
-    const std::uint64_t end = GetLog(read->key).end().offset;
-    if (read->waits && scan.records().empty() && next.offset >= end) {
-      read->from = next;
-      tails_[read->key].end_offset = end;
-      tails_[read->key].reads.insert(call);
+    next.time_us = std::max(next.time_us, read.from.time_us);
+    open->trimmed += scan.trimmed();
+    open->has_passed_records = open->has_passed_records || next.offset > read.from.offset;
+    const std::int64_t due_ms = open->has_passed_records ? open->report_ms : INT64_MAX;
+    const std::uint64_t end = GetLog(read.key).end().offset;
+    if (read.waits && scan.records().empty() && next.offset >= end && context_.now_ms < due_ms) {
+      read.from.offset = next.offset;
+      Tail& tail = tails_[read.key];
+      tail.end_offset = end;
+      tail.due_ms = std::min(tail.due_ms, due_ms);
+      tail.reads.insert(call);
       return;
     }
     SendStreamReply(context_, call,
                     {.records = SharedBytes::Copy(scan.records()),
                      .next = next,
-                     .has_more = next.offset < std::min(end, read->before_offset)});
+                     .has_more = next.offset < std::min(end, read.before_offset),
+                     .count = open->trimmed});
     reads_.erase(call);
-  });
+  };
+  pager_.Read(found->second->read, take_page);
 }
 
 void StreamHandler::Serve(CallKey call, const streams::call::SavePositions& save) {
   const LedSession* const session = gate_.FindSession(call.handle());
   if (session == nullptr) return SendStreamReply(context_, call);
-  proposals_.Add(PositionsEntry{session->id, save.subscription, save.times_us},
+  proposals_.Add(PositionsEntry{session->id, save.subscription, save.position},
                  BarrierProposal{[this, call] { SendStreamReply(context_, call); }});
 }
 

@@ -42,9 +42,17 @@ class StreamHandler {
   [[nodiscard]] streams::Reply Describe(const streams::call::Describe& describe) const;
 
  private:
+  struct OpenRead {
+    streams::call::Read read;
+    // From this time on, it no longer waits if it has passed records that did not match.
+    std::int64_t report_ms = 0;
+    bool has_passed_records = false;
+    std::uint64_t trimmed = 0;
+  };
   // The reads that have reached the end of a partition.
   struct Tail {
     std::uint64_t end_offset = 0;
+    std::int64_t due_ms = INT64_MAX;
     std::set<CallKey> reads;
   };
 
@@ -59,6 +67,10 @@ class StreamHandler {
   void Serve(CallKey call, const streams::call::Retry& retry);
   void Serve(CallKey call, const streams::call::Import& import);
   void Serve(CallKey call, const streams::call::SetQueue& set);
+  void Serve(CallKey call, const streams::call::ListReaders& list);
+  // `used_bytes`: what the consumers of the queue's stream need of it.
+  void RetryPage(CallKey call, const streams::call::Retry& retry, std::uint64_t used_bytes,
+                 const StreamScan& scan);
   // Those of sinks (stream_handler_sinks.cc).
   void Serve(CallKey call, const streams::call::FollowSink& follow) { sinks_[call] = follow; }
   void Serve(CallKey call, const streams::call::AdvanceSink& advance);
@@ -83,16 +95,17 @@ class StreamHandler {
   const SessionGate& gate_;
   const ShardClock& clock_;
   StreamPager pager_{context_};
-  StreamTrimmer trimmer_{context_, proposals_, pager_};
+  StreamTrimmer trimmer_{context_, proposals_, appender_, pager_};
   std::shared_ptr<const streams::Catalog> catalog_;  // that `queues_` follows
   std::map<streams::PartitionKey, WorkQueue> queues_;
   // The open calls.
-  std::map<CallKey, std::shared_ptr<streams::call::Read>> reads_;
+  std::map<CallKey, std::shared_ptr<OpenRead>> reads_;
   std::map<CallKey, streams::PartitionKey> members_;
   std::map<CallKey, streams::call::WatchFlags> watches_;
   std::map<CallKey, streams::call::FollowSink> sinks_;
   std::map<streams::PartitionKey, Tail> tails_;
   bool has_all_members_ = false;
+  bool has_proposed_upgrade_ = false;
   std::int64_t deadline_ms_ = INT64_MAX;
   std::int64_t next_warning_ms_ = 0;
 };

@@ -3,8 +3,15 @@
 #include <algorithm>
 
 #include "broker/store/leader/stream_handler.h"
+#include "broker/streams/subscription.h"
 
 namespace tern::replica {
+namespace {
+
+// Bounds the work of one ListReaders.
+constexpr std::size_t kListedReadersMax = 1000;
+
+}  // namespace
 
 streams::Reply StreamHandler::Describe(const streams::call::Describe& describe) const {
   streams::Reply reply;
@@ -13,8 +20,11 @@ streams::Reply StreamHandler::Describe(const streams::call::Describe& describe) 
     if (describe.stream != 0 && describe.stream != id) continue;
     for (const std::uint32_t partition : ListPartitions(stream)) {
       const streams::PartitionKey key{id, partition};
-      reply.partitions.push_back({key, GetLog(key).first(), GetLog(key).end(),
-                                  std::ranges::binary_search(trimmer_.full(), key)});
+      const StreamLog& log = GetLog(key);
+      reply.partitions.push_back(
+          {key, log.first(), log.end(), std::ranges::binary_search(trimmer_.full(), key),
+           log.kept().size(), log.kept_bytes(), log.removed_count(),
+           log.first().time_us - EstimateTimeUs(context_, log.first()), log.head().lead_us});
     }
   }
   for (const auto& [key, queue] : queues_) {
@@ -45,7 +55,8 @@ void StreamHandler::Serve(CallKey call, const streams::call::Purge& purge) {
   if (!purge.is_queue) {
     const StreamLog& log = GetLog(purge.key);
     proposals_.Add(TrimStreamEntry{purge.key, log.end(), /*is_purge=*/true},
-                   BarrierProposal{reply_with(log.end().offset - log.first().offset)});
+                   BarrierProposal{reply_with(log.end().offset - log.first().offset +
+                                              log.kept().size() - log.removed_count())});
   } else if (WorkQueue* const queue = FindStartedQueue(purge.key)) {
     queue->Restart(streams::kNever, {}, reply_with(queue->Describe().lag));
   } else {
@@ -56,38 +67,82 @@ void StreamHandler::Serve(CallKey call, const streams::call::Purge& purge) {
 void StreamHandler::Serve(CallKey call, const streams::call::Retry& retry) {
   const streams::Queue* const queue = catalog_->FindQueue(retry.key.id);
   if (queue == nullptr) return SendStreamReply(context_, call);
-  const AppendEntry entry{.targets = {{queue->stream, retry.key.partition}},
-                          .cause = AppendEntry::Cause::kRetry,
-                          .moved_from = queue->dead_letters(),
-                          .only_for = queue->id};
-  const streams::call::Read read{.key = {queue->dead_letters(), retry.key.partition},
-                                 .before_offset = retry.before_offset};
-  // `used`: the bytes that the stream's consumers need. Retried records must not displace them.
-  const streams::Stream& stream = *catalog_->FindStream(queue->stream);
-  const std::uint64_t bytes_max = stream.refuses_when_full
-                                      ? streams::kNever
-                                      : stream.retention.max_bytes / stream.partitions / 8 * 7;
-  const auto move_page = [this, call, entry, read, bytes_max](std::uint64_t used,
-                                                              const StreamScan& scan) {
-    std::uint64_t count = 0;
-    streams::Record record;
-    for (auto rest = scan.records(); streams::TakeRecord(rest, record); ++count) {
-      if (used != 0 && used + record.encoded.size() > bytes_max) break;
-      used += record.encoded.size();
-      appender_.Move(record, entry);
-    }
-    appender_.Await([this, call, read, count] {
-      const StreamLog& log = GetLog(read.key);
-      const bool has_more = log.first().offset < std::min(log.end().offset, read.before_offset);
-      SendStreamReply(context_, call, {.has_more = has_more, .count = count});
-    });
-  };
-  const streams::PartitionKey key = entry.targets.front();
-  pager_.Read({.key = key, .from = {trimmer_.GetOldestNeeded(key)}, .records_max = 0},
-              [this, read, move_page](const StreamScan& needed) {
-                const std::uint64_t used = GetLog(needed.key()).end().bytes - needed.next().bytes;
-                pager_.Read(read, std::bind_front(move_page, used));
+  const streams::PartitionKey key{queue->stream, retry.key.partition};
+  const streams::call::Read read{.key = {queue->dead_letters(), key.partition},
+                                 .from = {retry.from_offset},
+                                 .before_offset = retry.before_offset,
+                                 .filter = retry.filter};
+  pager_.Read({.key = key, .from = {trimmer_.GetNeeds(key).oldest}, .records_max = 0},
+              [this, call, retry, read](const StreamScan& needed) {
+                const StreamLog& log = GetLog(needed.key());
+                const std::uint64_t used = log.end().bytes - needed.next().bytes + log.kept_bytes();
+                pager_.Read(read,
+                            std::bind_front(&StreamHandler::RetryPage, this, call, retry, used));
               });
+}
+
+void StreamHandler::RetryPage(CallKey call, const streams::call::Retry& retry,
+                              std::uint64_t used_bytes, const StreamScan& scan) {
+  const streams::Queue* const queue = catalog_->FindQueue(retry.key.id);
+  if (queue == nullptr) return SendStreamReply(context_, call);
+  // Retried records must neither displace unfinished ones nor make the stream refuse publishes.
+  const streams::Stream& stream = *catalog_->FindStream(queue->stream);
+  const std::uint64_t bytes_max = stream.retention.max_bytes / stream.partitions / 8 * 7;
+  // Before that, a dead letter cannot be passed over. An expired one dies again in the queue.
+  const bool is_upgraded = context_.state->streams().is_upgraded();
+  AppendEntry move{.targets = {{queue->stream, retry.key.partition}},
+                   .cause = AppendEntry::Cause::kRetry,
+                   .moved_from = queue->dead_letters(),
+                   .only_for = queue->id};
+  RemoveRecordsEntry deleted{scan.key()};
+  streams::Reply reply{.next = {scan.from().offset}};
+  streams::Record record;
+  for (auto rest = scan.records(); streams::TakeRecord(rest, record);) {
+    if (record.reason.find(retry.reason) == std::string_view::npos) continue;
+    const bool died_of_expiry = !queue->is_sink && record.reason == "expired";
+    move.message.expiry_s = streams::CountSecondsLeft(
+        died_of_expiry ? 0 : record.details.original_expires_at_ms, context_.message_ms);
+    if (retry.deletes) {
+      deleted.offsets.push_back(record.position.offset);
+    } else if (move.message.expiry_s == 0 && is_upgraded) {
+      ++reply.expired;
+      continue;
+    } else if (used_bytes != 0 && used_bytes + record.encoded.size() > bytes_max) {
+      reply.next.offset = record.position.offset;
+      break;
+    } else {
+      used_bytes += record.encoded.size();
+      appender_.Move(record, move);
+    }
+    ++reply.count;
+  }
+  if (!deleted.offsets.empty()) proposals_.Add(deleted, OtherProposal{});
+  reply.has_more =
+      reply.next.offset < std::min(GetLog(scan.key()).end().offset, retry.before_offset);
+  if (!is_upgraded) reply.next = {};
+  appender_.Await([this, call, reply] { SendStreamReply(context_, call, reply); });
+}
+
+void StreamHandler::Serve(CallKey call, const streams::call::ListReaders& list) {
+  const auto& readers = context_.state->streams().readers();
+  streams::Reply reply;
+  std::size_t seen = 0;
+  SessionId previous;
+  for (auto reader = readers.lower_bound({SessionId(list.from_session), {}});
+       reader != readers.end(); ++reader, ++seen) {
+    const auto& [id, text] = reader->first;
+    if (std::exchange(previous, id) != id && seen >= kListedReadersMax) {
+      reply.has_more = true;
+      reply.count = id.raw();
+      break;
+    }
+    const streams::Stream* const stream = streams::ResolveSubscription(*catalog_, text).stream;
+    const SessionRecord* const session = context_.state->sessions().FindSession(id);
+    if (stream == nullptr || stream->id != list.stream || session == nullptr) continue;
+    reply.readers.push_back(
+        {session->client_id, text, session->connected(), reader->second.position});
+  }
+  SendStreamReply(context_, call, std::move(reply));
 }
 
 void StreamHandler::Serve(CallKey call, const streams::call::Import& import) {

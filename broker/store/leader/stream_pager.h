@@ -26,7 +26,15 @@ struct CallKey {
   auto operator<=>(const CallKey&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
-// Sets the reply's ID and message time.
+// Unix microseconds.
+[[nodiscard]] std::uint64_t ReadWallTimeUs(const LeaderContext& context);
+// The present Position::shard_ms; 0 unless the shard's streams are upgraded.
+[[nodiscard]] std::uint64_t GetAgeClock(const LeaderContext& context);
+// When the record was stored. If its sequence number is in the future, its age decides.
+[[nodiscard]] std::uint64_t EstimateTimeUs(const LeaderContext& context,
+                                           const streams::Position& position);
+
+// Sets the reply's ID and clocks.
 void SendStreamReply(LeaderContext& context, CallKey call, streams::Reply reply = {});
 
 class StreamPager {
@@ -46,9 +54,14 @@ class StreamPager {
   [[nodiscard]] bool is_busy() const { return !runnable_.empty(); }
 
  private:
+  struct StoredScan {
+    Done done;
+    std::uint64_t first_offset;  // of the partition, when it left for the I/O pool
+  };
+
   LeaderContext& context_;
   std::deque<std::pair<std::shared_ptr<StreamScan>, Done>> runnable_;
-  std::map<std::shared_ptr<StreamScan>, Done> in_tables_;
+  std::map<std::shared_ptr<StreamScan>, StoredScan> in_tables_;
 };
 
 }  // namespace tern::replica

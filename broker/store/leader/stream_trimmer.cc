@@ -12,6 +12,8 @@ constexpr std::int64_t kStreamTrimIntervalMs = 1000;
 constexpr std::int64_t kStreamWarningIntervalMs = 60'000;
 constexpr std::uint64_t kTimeEntryMsMin = 60'000;
 constexpr std::uint64_t kTimeEntryMsMax = 3'600'000;
+constexpr std::uint64_t kLargeRecordBytesMin = 4096;
+constexpr std::size_t kKeptJobsPerPage = 512;
 
 }  // namespace
 
@@ -21,7 +23,8 @@ std::int64_t StreamTrimmer::Run(std::uint64_t shard_ms) {
   full_.clear();
   for (const auto& [key, log] : context_.state->streams().logs()) {
     if (const streams::Stream* const stream = catalog.FindStream(key.id)) {
-      Check(*stream, key, log, shard_ms);
+      Check(*stream, key, log,
+            context_.state->streams().GetAgeClock(shard_ms, context_.message_ms));
     } else {
       MaybeDrop(key.id);
     }
@@ -49,85 +52,169 @@ void StreamTrimmer::MaybeDrop(streams::Id id) {
 }
 
 void StreamTrimmer::Check(const streams::Stream& stream, streams::PartitionKey key,
-                          const StreamLog& log, std::uint64_t shard_ms) {
+                          const StreamLog& log, std::uint64_t age_clock_ms) {
   const streams::Position& first = log.first();
-  if (first.offset == log.end().offset) return;
+  if (log.GetBytes() == 0) return;
   Partition& partition = partitions_[key];
-  const std::uint64_t bytes_max = stream.retention.max_bytes / stream.partitions;
-  const std::uint64_t needed = GetOldestNeeded(key);
-  const bool is_over = log.end().bytes - first.bytes > bytes_max;
-  const bool has_finished = needed != streams::kNever && needed > first.offset;
-  if (is_over && stream.refuses_when_full && (!has_finished || partition.is_pinned)) {
+  const std::uint64_t share = stream.retention.max_bytes / stream.partitions;
+  // One large record does not count, or it would displace all others.
+  const std::uint64_t largest = log.head().largest_bytes;
+  partition.limit_bytes =
+      share + (largest > std::max(share / 8, kLargeRecordBytesMin) ? largest : 0);
+  const bool is_over = log.GetBytes() > partition.limit_bytes;
+  partition.is_pinned = partition.is_pinned && is_over;
+  const Needs needs = GetNeeds(key);
+  const bool is_first_finished = needs.oldest != streams::kNever && needs.oldest > first.offset;
+  // Keeping a job copies it, so a few gaps between jobs in flight are left to close by themselves.
+  const bool has_many_gaps = needs.gaps > (log.end().offset - first.offset) / 16;
+  const bool expects_room = (is_first_finished && !partition.is_pinned) ||
+                            (has_many_gaps && log.GetBytes() <= partition.limit_bytes + share / 4);
+  if (is_over && stream.refuses_when_full && !expects_room) {
     full_.push_back(key);
-    Warn(partition,
-         "a stream is full and refuses publishes; check its queues and sinks, or raise its "
-         "max_bytes",
-         stream, key);
+    Warn(
+        "a stream is full and refuses publishes; check its queues and sinks, or raise its "
+        "max_bytes",
+        stream, key);
   }
   if (partition.is_trimming) return;
+  if (log.IsRemoved(first.offset)) return Trim(key, {.offset = log.SkipRemoved()}, streams::kNever);
 
-  if (stream.role == streams::Stream::Role::kOfQueue && has_finished &&
-      (is_over || HasPassed(partition.next_trim_ms))) {
-    return Trim(key, {.offset = needed}, needed, bytes_max);
+  const bool is_owned = stream.role == streams::Stream::Role::kOfQueue;
+  const bool frees_finished =
+      is_owned ? is_first_finished || (needs.gaps != 0 && log.GetBytes() > share / 2)
+               : is_over && stream.refuses_when_full && (is_first_finished || needs.gaps != 0);
+  const std::uint64_t target_bytes = partition.limit_bytes - share + share / 16 * 15;
+  const bool is_urgent = is_over && (is_first_finished || has_many_gaps);
+  if (frees_finished && (is_urgent || HasPassed(partition.next_trim_ms))) {
+    return TrimFinished(
+        key,
+        is_owned ? streams::Position{.offset = needs.next_offset}
+                 : streams::Position{.bytes = first.bytes + log.GetBytes() - target_bytes},
+        needs);
   }
   // Readers get the newest record even if it exceeds the limit alone.
-  const std::uint64_t kept = stream.refuses_when_full ? needed : log.end().offset - 1;
-  if (is_over && kept != streams::kNever && kept > first.offset) {
-    if (needed <= first.offset) {
-      Warn(partition,
-           "a full stream drops messages that a queue or sink needs; check them, or raise its "
-           "max_bytes",
-           stream, key);
-    } else if (stream.role == streams::Stream::Role::kDeadLetters) {
-      Warn(partition,
-           "the oldest dead letters are deleted; retry or purge them, or raise "
-           "dead_letters.max_bytes",
-           stream, key);
-    } else if (log.end().bytes - first.bytes > 2 * bytes_max) {
-      Warn(partition,
-           "a large message or burst replaces a partition's whole history; raise max_bytes", stream,
-           key);
-    }
-    return Trim(key, {.bytes = log.end().bytes - bytes_max / 16 * 15}, kept, bytes_max);
+  if (is_over && !stream.refuses_when_full && log.GetOldestOffset() + 1 < log.end().offset) {
+    return DropOldest(stream, key, needs, target_bytes);
   }
   partition.is_pinned = is_over;
 
   const std::uint64_t max_age_ms = stream.retention.max_age_ms;
-  if (max_age_ms == streams::kNever) return;
+  if (max_age_ms == streams::kNever || first.offset == log.end().offset) return;
   MaybeLogTime(max_age_ms);
-  const std::uint64_t age_ms = shard_ms - std::min(shard_ms, first.shard_ms);
+  const std::uint64_t age_ms = age_clock_ms - std::min(age_clock_ms, first.shard_ms);
   const auto left_ms = static_cast<std::int64_t>(
       std::min(max_age_ms - std::min(max_age_ms, age_ms), kTimeEntryMsMax));
-  if (needed > first.offset &&
+  if ((needs.oldest > first.offset || needs.gaps != 0) &&
       HasPassed(std::max(context_.now_ms + left_ms, partition.next_trim_ms))) {
-    Trim(key, {.shard_ms = shard_ms - max_age_ms + 1}, needed, bytes_max);
+    TrimFinished(key, {.shard_ms = age_clock_ms - max_age_ms + 1}, needs);
   }
 }
 
-std::uint64_t StreamTrimmer::GetOldestNeeded(streams::PartitionKey key) const {
-  std::uint64_t needed = streams::kNever;
+StreamTrimmer::Needs StreamTrimmer::GetNeeds(streams::PartitionKey key) const {
+  const StreamState& state = context_.state->streams();
+  const StreamLog& log = state.GetLog(key);
+  Needs needs;
+  std::uint64_t jobs = 0;
   for (const streams::Id id : context_.node.catalog->ListConsumers(key.id)) {
-    const QueuePosition* const queue = context_.state->streams().FindQueue({id, key.partition});
-    needed = std::min(needed, queue == nullptr ? 0 : queue->GetOldestNeeded());
+    const QueuePosition* const queue = state.FindQueue({id, key.partition});
+    if (queue == nullptr) return {0, 0};
+    needs.oldest = std::min(needs.oldest, queue->GetOldestNeeded(log.first().offset));
+    needs.next_offset = std::min(needs.next_offset, queue->next_offset);
+    jobs += queue->jobs.size();
   }
-  return needed;
+  if (state.is_upgraded() && needs.next_offset != streams::kNever) {
+    const std::uint64_t passed = needs.next_offset - log.first().offset + log.kept().size();
+    needs.gaps = passed - std::min(passed, jobs);
+  }
+  return needs;
 }
 
-void StreamTrimmer::Trim(streams::PartitionKey key, const streams::Position& bound,
-                         std::uint64_t kept_offset, std::uint64_t bytes_max) {
+void StreamTrimmer::DropOldest(const streams::Stream& stream, streams::PartitionKey key,
+                               const Needs& needs, std::uint64_t target_bytes) {
+  const StreamLog& log = context_.state->streams().GetLog(key);
+  if (needs.oldest <= log.first().offset || !log.kept().empty()) {
+    Warn(
+        "a full stream drops messages that a queue or sink needs; check them, or raise its "
+        "max_bytes",
+        stream, key);
+  } else if (stream.role == streams::Stream::Role::kDeadLetters) {
+    Warn(
+        "the oldest dead letters are deleted; retry or purge them, or raise "
+        "dead_letters.max_bytes",
+        stream, key);
+  } else if (log.GetBytes() > 2 * partitions_[key].limit_bytes) {
+    Warn("a burst replaces a partition's whole history; raise max_bytes", stream, key);
+  }
+  if (log.kept().empty()) {
+    return Trim(key, {.bytes = log.end().bytes - target_bytes}, log.end().offset - 1);
+  }
+  RemoveRecordsEntry entry{key};
+  std::uint64_t left_bytes = log.GetBytes();
+  for (auto kept = log.kept().begin(); kept != log.kept().end() && left_bytes > target_bytes &&
+                                       entry.offsets.size() < kItemsPerEntryMax;
+       ++kept) {
+    entry.offsets.push_back(kept->first);
+    left_bytes -= kept->second;
+  }
+  proposals_.Add(entry, BarrierProposal{BeginTrim(key)});
+}
+
+void StreamTrimmer::TrimFinished(streams::PartitionKey key, const streams::Position& bound,
+                                 const Needs& needs) {
+  if (needs.oldest == context_.state->streams().GetLog(key).first().offset) {
+    return KeepJobs(key, bound, needs.next_offset);
+  }
+  Trim(key, bound, needs.oldest);
+}
+
+void StreamTrimmer::Trim(streams::PartitionKey key, streams::Position bound,
+                         std::uint64_t before_offset) {
+  bound.offset = std::min(bound.offset, before_offset);
+  pager_.Read({.key = key, .from = bound, .before_offset = before_offset, .records_max = 0},
+              [this, key, before_offset, end_trim = BeginTrim(key)](const StreamScan& scan) {
+                const StreamLog& log = context_.state->streams().GetLog(key);
+                const std::uint64_t left_bytes =
+                    log.end().bytes - scan.next().bytes + log.kept_bytes();
+                partitions_[key].is_pinned = scan.next().offset >= before_offset &&
+                                             left_bytes > partitions_[key].limit_bytes;
+                proposals_.Add(TrimStreamEntry{key, scan.next()}, BarrierProposal{end_trim});
+              });
+}
+
+void StreamTrimmer::KeepJobs(streams::PartitionKey key, const streams::Position& bound,
+                             std::uint64_t next_offset) {
+  const StreamState& state = context_.state->streams();
+  std::set<std::uint64_t> jobs;
+  for (const streams::Id id : context_.node.catalog->ListConsumers(key.id)) {
+    const auto& open = state.FindQueue({id, key.partition})->jobs;
+    auto job = open.lower_bound(state.GetLog(key).first().offset);
+    for (std::size_t left = kKeptJobsPerPage; left > 0 && job != open.end(); --left, ++job) {
+      if (job->first < next_offset) jobs.insert(job->first);
+    }
+  }
+  std::vector<std::uint64_t> offsets(jobs.begin(), jobs.end());
+  offsets.resize(std::min(offsets.size(), kKeptJobsPerPage));
+  // The jobs after the last gap hold nothing back.
+  while (offsets.size() > 1 && offsets.back() == --next_offset) offsets.pop_back();
+  const auto keep = [this, key, bound, end_trim = BeginTrim(key)](const StreamScan& scan) {
+    streams::Record record;
+    for (auto rest = scan.records(); streams::TakeRecord(rest, record);) {
+      if (record.position.Reaches(bound) || record.encoded.size() > kBodyBytesMax) break;
+      appender_.Keep(record, key);
+    }
+    appender_.Await(end_trim);
+  };
+  pager_.Read({.key = key, .includes_hidden = true}, keep, std::move(offsets));
+}
+
+std::function<void()> StreamTrimmer::BeginTrim(streams::PartitionKey key) {
   partitions_[key].is_trimming = true;
   partitions_[key].next_trim_ms = context_.now_ms + kStreamTrimIntervalMs;
-  const auto propose = [this, key, kept_offset, bytes_max](const StreamScan& scan) {
-    const std::uint64_t end_bytes = context_.state->streams().GetLog(key).end().bytes;
-    partitions_[key].is_pinned =
-        scan.next().offset >= kept_offset && end_bytes - scan.next().bytes > bytes_max;
-    proposals_.Add(TrimStreamEntry{key, scan.next()},
-                   BarrierProposal{[this, key] { partitions_[key].is_trimming = false; }});
-  };
-  pager_.Read({.key = key, .from = bound, .before_offset = kept_offset, .records_max = 0}, propose);
+  return [this, key] { partitions_[key].is_trimming = false; };
 }
 
-// Shard time advances only through entries, so a restart would take an idle stream's age back.
+// Shard time advances only through entries, so without a wall clock a restart would take an idle
+// stream's age back.
 void StreamTrimmer::MaybeLogTime(std::uint64_t max_age_ms) {
   const std::uint64_t interval_ms = std::clamp(max_age_ms / 100, kTimeEntryMsMin, kTimeEntryMsMax);
   if (!HasPassed(logged_time_ms_ + static_cast<std::int64_t>(interval_ms))) return;
@@ -135,8 +222,9 @@ void StreamTrimmer::MaybeLogTime(std::uint64_t max_age_ms) {
   proposals_.Add(PassTimeEntry{}, OtherProposal{}, Proposals::Urgency::kLazy);
 }
 
-void StreamTrimmer::Warn(Partition& partition, const char* text, const streams::Stream& stream,
-                         streams::PartitionKey key) const {
+void StreamTrimmer::Warn(const char* text, const streams::Stream& stream,
+                         streams::PartitionKey key) {
+  Partition& partition = partitions_[key];
   if (context_.now_ms < partition.next_warning_ms) return;
   partition.next_warning_ms = context_.now_ms + kStreamWarningIntervalMs;
   log::Warn(text, {{"stream", stream.name}, {"partition", key.partition}});

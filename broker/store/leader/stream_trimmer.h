@@ -4,26 +4,34 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <vector>
 
 #include "broker/store/leader/proposals.h"
+#include "broker/store/leader/stream_appender.h"
 #include "broker/store/leader/stream_pager.h"
 
 namespace tern::replica {
 
 class StreamTrimmer {
  public:
-  StreamTrimmer(LeaderContext& context, Proposals& proposals, StreamPager& pager)
-      : context_(context), proposals_(proposals), pager_(pager) {}
+  StreamTrimmer(LeaderContext& context, Proposals& proposals, StreamAppender& appender,
+                StreamPager& pager)
+      : context_(context), proposals_(proposals), appender_(appender), pager_(pager) {}
 
   // Returns the loop time at which it is due again, unless entries are applied before.
   [[nodiscard]] std::int64_t Run(std::uint64_t shard_ms);
   void Clear();
 
-  // streams::kNever if the partition has no queue.
-  [[nodiscard]] std::uint64_t GetOldestNeeded(streams::PartitionKey key) const;
+  // What a partition's queues need of it from its first record on, so without the kept records.
+  struct Needs {
+    std::uint64_t oldest = streams::kNever;       // kNever if it has no queue
+    std::uint64_t next_offset = streams::kNever;  // the lowest of the queues
+    std::uint64_t gaps = 0;  // at least so many records before that are finished by all queues
+  };
+  [[nodiscard]] Needs GetNeeds(streams::PartitionKey key) const;
   // Sorted.
   [[nodiscard]] const std::vector<streams::PartitionKey>& full() const { return full_; }
 
@@ -31,24 +39,34 @@ class StreamTrimmer {
   struct Partition {
     bool is_trimming = false;
     bool is_pinned = false;  // Its queues have kept the last trim from reaching the limit.
+    std::uint64_t limit_bytes = 0;
     std::int64_t next_trim_ms = 0;
     std::int64_t next_warning_ms = 0;
   };
 
   void MaybeDrop(streams::Id id);
   void Check(const streams::Stream& stream, streams::PartitionKey key, const StreamLog& log,
-             std::uint64_t shard_ms);
-  // Deletes the records that do not reach `bound`, but none from `kept_offset` on.
-  void Trim(streams::PartitionKey key, const streams::Position& bound, std::uint64_t kept_offset,
-            std::uint64_t bytes_max);
+             std::uint64_t age_clock_ms);
+  // Deletes the oldest records, needed or not, until at most `target_bytes` are left.
+  void DropOldest(const streams::Stream& stream, streams::PartitionKey key, const Needs& needs,
+                  std::uint64_t target_bytes);
+  // Deletes finished records that do not reach `bound`. It may take several calls.
+  void TrimFinished(streams::PartitionKey key, const streams::Position& bound, const Needs& needs);
+  // Deletes the records that do not reach `bound`, but none from `before_offset` on.
+  void Trim(streams::PartitionKey key, streams::Position bound, std::uint64_t before_offset);
+  // Moves the partition's first record past a page of open jobs, which are kept.
+  void KeepJobs(streams::PartitionKey key, const streams::Position& bound,
+                std::uint64_t next_offset);
+  // Returns what ends it.
+  [[nodiscard]] std::function<void()> BeginTrim(streams::PartitionKey key);
   void MaybeLogTime(std::uint64_t max_age_ms);
-  void Warn(Partition& partition, const char* text, const streams::Stream& stream,
-            streams::PartitionKey key) const;
+  void Warn(const char* text, const streams::Stream& stream, streams::PartitionKey key);
   // If not, the next Run() is due then at the latest.
   [[nodiscard]] bool HasPassed(std::int64_t time_ms);
 
   LeaderContext& context_;
   Proposals& proposals_;
+  StreamAppender& appender_;
   StreamPager& pager_;
   std::map<streams::PartitionKey, Partition> partitions_;
   std::set<streams::Id> dropping_;

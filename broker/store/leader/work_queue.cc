@@ -90,7 +90,7 @@ std::int64_t WorkQueue::Run(bool has_all_members) {
       work ? Work(call, *work) : RemoveMember(call);
     }
   }
-  const std::pair range(log().first().offset, log().end().offset);
+  const std::pair range(log().GetOldestOffset(), log().end().offset);
   if (std::exchange(seen_range_, range) == range && context_.now_ms < deadline_ms_) {
     return deadline_ms_;
   }
@@ -223,7 +223,7 @@ void WorkQueue::Settle(Job& job, streams::Outcome outcome) {
     log::Warn("a worker did not acknowledge in time; for slow jobs, raise the queue's ack_timeout",
               {{"queue", definition_.name}, {"topic", job.topic->first}});
   }
-  if (outcome == Outcome::kRejected || ++job.failures >= definition_.attempts) {
+  if (++job.failures >= definition_.attempts || outcome == Outcome::kRejected) {
     return Bury(job, NameFailure(outcome));
   }
   progress_.settled.failed.push_back({job.offset, job.failures});
@@ -264,17 +264,20 @@ void WorkQueue::ProposeDeadLetters() {
     streams::Record record;
     for (auto rest = scan.records(); streams::TakeRecord(rest, record);) {
       const std::string_view reason = buried.extract(record.position.offset).mapped();
+      const Job* const job = jobs_.Find(record.position.offset);
       appender_.Move(record, {.targets = {{definition_.dead_letters(), key_.partition}},
                               .cause = AppendEntry::Cause::kDeadLetter,
                               .moved_from = key_.id,
-                              .reason = reason});
+                              .reason = reason,
+                              .details = {.original_expires_at_ms = record.expires_at_ms,
+                                          .attempts = job != nullptr ? job->failures : 0}});
       moved.push_back(record.position.offset);
       if (context_.now_ms < next_warning_ms_) continue;
       next_warning_ms_ = context_.now_ms + kQueueWarningIntervalMs;
       log::Warn("a message became a dead letter; see 'ternctl queue show'",
                 {{"queue", definition_.name}, {"topic", record.message.topic}, {"reason", reason}});
     }
-    buried.erase(buried.begin(), buried.lower_bound(log().first().offset));
+    buried.erase(buried.begin(), buried.lower_bound(log().GetOldestOffset()));
     progress_.burying = Step::kCommitting;
     appender_.Await(Guard(progress_.alive, [this, moved] {
       progress_.burying = Step::kIdle;
@@ -298,7 +301,9 @@ streams::QueueStatus WorkQueue::Describe() const {
                               .lost = position.lost,
                               .dead_letters = position.dead_letters,
                               .sink = position.sink};
-  if (progress_.sink_record) status.oldest_time_us = progress_.sink_record->time_us;
+  if (progress_.sink_record) {
+    status.oldest_time_us = EstimateTimeUs(context_, *progress_.sink_record);
+  }
   if (progress_.phase == Phase::kServing) {
     status.lag = jobs_.all().size() + end - std::max(progress_.next_offset, position.next_offset);
   }

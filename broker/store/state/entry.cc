@@ -626,6 +626,8 @@ template void EncodeFields(std::uint64_t, const StartQueueEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const SettleEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const PositionsEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const AdvanceSinkEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const UpgradeStreamsEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const RemoveRecordsEntry&, FieldWriter&);
 
 Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms,
                             Fields& fields) {

@@ -230,7 +230,7 @@ using EntryFields =
                  TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry,
                  LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry, SealEntry, ClockEntry,
                  AppendEntry, TrimStreamEntry, DropStreamEntry, StartQueueEntry, SettleEntry,
-                 PositionsEntry, AdvanceSinkEntry>;
+                 PositionsEntry, AdvanceSinkEntry, UpgradeStreamsEntry, RemoveRecordsEntry>;
 
 struct ShardEntry {
   std::uint64_t time_ms = 0;
@@ -258,7 +258,8 @@ class EntryDecoder {
       const LoseConnectionsEntry*, const CompareEntry*, const PickEntry*, const LimitsEntry*,
       const ChunkEntry*, const UnpinEntry*, const DeferEntry*, const SealEntry*, const ClockEntry*,
       const AppendEntry*, const TrimStreamEntry*, const DropStreamEntry*, const StartQueueEntry*,
-      const SettleEntry*, const PositionsEntry*, const AdvanceSinkEntry*>;
+      const SettleEntry*, const PositionsEntry*, const AdvanceSinkEntry*,
+      const UpgradeStreamsEntry*, const RemoveRecordsEntry*>;
 
   // As DecodeEntry().
   Status Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms, Fields& fields);
@@ -269,7 +270,7 @@ class EntryDecoder {
              TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry,
              LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry, SealEntry, ClockEntry, AppendEntry,
              TrimStreamEntry, DropStreamEntry, StartQueueEntry, SettleEntry, PositionsEntry,
-             AdvanceSinkEntry>
+             AdvanceSinkEntry, UpgradeStreamsEntry, RemoveRecordsEntry>
       kinds_;
 };
 

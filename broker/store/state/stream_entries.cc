@@ -8,23 +8,38 @@ namespace tern::replica {
 using streams::GetFields;
 using streams::PutFields;
 
+// In the cause: the details follow the reason.
+constexpr unsigned kAppendDetailsBit = 0x80;
+
 void Write(FieldWriter& out, const AppendEntry& entry) {
   Write(out, entry.message);
-  PutFields(out, entry.targets, entry.time_us, entry.cause);
-  if (entry.cause == AppendEntry::Cause::kPublish) return;
+  PutFields(out, entry.targets, entry.time_us);
+  if (entry.cause == AppendEntry::Cause::kPublish) return PutFields(out, entry.cause);
+  const bool has_details = entry.details != streams::RecordDetails();
+  out.Put(static_cast<std::uint8_t>(static_cast<unsigned>(entry.cause) |
+                                    (has_details ? kAppendDetailsBit : 0U)));
   PutFields(out, entry.moved_from, entry.moved_end, entry.only_for, entry.generation,
             entry.original_time_us);
   out.PutText(entry.reason);
+  if (has_details) PutFields(out, entry.details);
 }
 
 void Read(FieldReader& in, AppendEntry& entry) {
   Read(in, entry.message);
-  GetFields(in, entry.targets, entry.time_us, entry.cause);
-  if (entry.cause == AppendEntry::Cause::kPublish) return;
+  GetFields(in, entry.targets, entry.time_us);
+  const unsigned cause = in.Get<std::uint8_t>();
+  entry.cause = static_cast<AppendEntry::Cause>(cause & ~kAppendDetailsBit);
+  if (cause == 0) return;
   GetFields(in, entry.moved_from, entry.moved_end, entry.only_for, entry.generation,
             entry.original_time_us);
   entry.reason = in.GetText();
-  in.Demand(entry.targets.size() == 1);
+  entry.details = {};
+  if ((cause & kAppendDetailsBit) != 0) {
+    GetFields(in, entry.details);
+    in.Demand(entry.details != streams::RecordDetails());
+  }
+  in.Demand(entry.targets.size() == 1 && entry.cause != AppendEntry::Cause::kPublish &&
+            entry.cause <= AppendEntry::Cause::kLast);
 }
 
 void Write(FieldWriter& out, const TrimStreamEntry& entry) {
@@ -60,12 +75,12 @@ void Read(FieldReader& in, SettleEntry& entry) {
 }
 
 void Write(FieldWriter& out, const PositionsEntry& entry) {
-  PutFields(out, entry.session.raw(), entry.subscription, entry.times_us);
+  PutFields(out, entry.session.raw(), entry.subscription, entry.position);
 }
 
 void Read(FieldReader& in, PositionsEntry& entry) {
   entry.session = SessionId(in.Get<std::uint64_t>());
-  GetFields(in, entry.subscription, entry.times_us);
+  GetFields(in, entry.subscription, entry.position);
 }
 
 void Write(FieldWriter& out, const AdvanceSinkEntry& entry) {
@@ -74,6 +89,14 @@ void Write(FieldWriter& out, const AdvanceSinkEntry& entry) {
 
 void Read(FieldReader& in, AdvanceSinkEntry& entry) {
   GetFields(in, entry.key, entry.generation, entry.next_offset, entry.written);
+}
+
+void Write(FieldWriter& out, const RemoveRecordsEntry& entry) {
+  PutFields(out, entry.key, entry.offsets);
+}
+
+void Read(FieldReader& in, RemoveRecordsEntry& entry) {
+  GetFields(in, entry.key, entry.offsets);
 }
 
 }  // namespace tern::replica

@@ -20,9 +20,10 @@ struct AppendEntry {
     kPublish = 0,
     kImport = 1,          // only if `time_us` is later than that of the last import
     kDeadLetter = 2,      // finishes the job that ends at `moved_end`, in the queue `moved_from`
-    kRetry = 3,           // trims the dead letters `moved_from` up to `moved_end`
+    kRetry = 3,           // deletes the record that ends at `moved_end`, in the log `moved_from`
     kSinkDeadLetter = 4,  // as kDeadLetter, for a sink in its `generation`
-    kLast = kSinkDeadLetter,
+    kKeep = 5,            // format 13; the payload is a record for StreamLog::Keep()
+    kLast = kKeep,
   };
 
   mqtt::MessageView message = {};
@@ -37,9 +38,11 @@ struct AppendEntry {
   std::string_view reason = {};
   std::uint32_t generation = 0;
   std::uint64_t original_time_us = 0;
+  streams::RecordDetails details = {};  // Only an import has a `lead_us`.
 };
 
-// Deletes the records before `first`, also from the partition's queues.
+// Deletes the records before `first`, also from the partition's queues. Only a purge deletes those
+// that are kept for jobs.
 struct TrimStreamEntry {
   streams::PartitionKey key;
   streams::Position first = {};
@@ -71,10 +74,19 @@ struct SettleEntry {
 struct PositionsEntry {
   SessionId session;
   std::string_view subscription = {};
-  std::vector<std::uint64_t> times_us = {};
+  std::vector<std::uint64_t> position = {};
 };
 
 struct AdvanceSinkEntry : streams::call::AdvanceSink {};
+
+// Turns on the rules of format 13 for the shard's streams.
+struct UpgradeStreamsEntry {};
+
+// Format 13. Deletes single records: dead letters, or kept ones, whose jobs are then lost.
+struct RemoveRecordsEntry {
+  streams::PartitionKey key;
+  std::vector<std::uint64_t> offsets = {};
+};
 
 // Without the source and the body, which entry.cc handles for all kinds.
 void Write(FieldWriter& out, const AppendEntry& entry);
@@ -91,5 +103,9 @@ void Write(FieldWriter& out, const PositionsEntry& entry);
 void Read(FieldReader& in, PositionsEntry& entry);
 void Write(FieldWriter& out, const AdvanceSinkEntry& entry);
 void Read(FieldReader& in, AdvanceSinkEntry& entry);
+inline void Write(FieldWriter& /*out*/, const UpgradeStreamsEntry& /*entry*/) {}
+inline void Read(FieldReader& /*in*/, UpgradeStreamsEntry& /*entry*/) {}
+void Write(FieldWriter& out, const RemoveRecordsEntry& entry);
+void Read(FieldReader& in, RemoveRecordsEntry& entry);
 
 }  // namespace tern::replica

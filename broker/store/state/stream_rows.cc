@@ -7,6 +7,9 @@ namespace tern::replica {
 namespace {
 
 constexpr std::uint8_t kStreamRowVersion = 1;
+// Of the rows that format 13 has added or extended.
+constexpr std::uint8_t kExtendedStreamRowVersion = 2;
+constexpr std::string_view kUpgradeRowKey = "u";
 // The first byte of a key.
 constexpr char kLogRow = 'l';
 constexpr char kQueueRow = 'q';
@@ -22,8 +25,12 @@ std::string_view EncodeStreamRow(FieldWriter& out, const auto&... fields) {
   return out.text();
 }
 
-std::string_view EncodeLogRow(FieldWriter& out, const LogHead& head) {
-  return EncodeStreamRow(out, head.first, head.end, head.checksum, head.imported_us);
+std::string_view EncodeLogHead(FieldWriter& out, const StreamLog& log) {
+  const LogHead& head = log.head();
+  out.Clear();
+  streams::PutFields(out, log.HasExtension() ? kExtendedStreamRowVersion : kStreamRowVersion,
+                     head.first, head.end, head.checksum, head.imported_us);
+  return out.text();
 }
 
 }  // namespace
@@ -43,8 +50,14 @@ void StreamState::WriteCheckpoint(table::Batch& batch) {
     }
   }
   FieldWriter out;
+  if (uncounted_ms_) {
+    out.Put(kExtendedStreamRowVersion, *uncounted_ms_);
+    batch.Put(kTable, kUpgradeRowKey, out.text());
+  }
   for (auto& [key, log] : logs_) {
-    batch.Put(kTable, MakePartitionRowKey(kLogRow, key), EncodeLogRow(out, log.head()));
+    EncodeLogHead(out, log);
+    if (log.HasExtension()) log.WriteExtension(out);
+    batch.Put(kTable, MakePartitionRowKey(kLogRow, key), out.text());
     log.WriteBlocks(key, batch);
   }
   for (auto& [key, queue] : queues_) {
@@ -56,12 +69,12 @@ void StreamState::WriteCheckpoint(table::Batch& batch) {
   for (auto& [key, reader] : readers_) {
     if (!std::exchange(reader.is_dirty, false)) continue;
     batch.Put(kTable, MakeReaderRowKey(key.first, key.second),
-              EncodeStreamRow(out, reader.times_us));
+              EncodeStreamRow(out, reader.position));
   }
 }
 
 void StreamState::FinishCheckpoint(bool durable) {
-  for (auto& [key, log] : logs_) dirty_bytes_ -= log.FinishCheckpoint(durable);
+  for (auto& [key, log] : logs_) log.FinishCheckpoint(durable);
   const auto dropped = static_cast<std::ptrdiff_t>(std::exchange(dropped_in_checkpoint_, 0));
   if (durable) {
     dropped_.erase(dropped_.begin(), dropped_.begin() + dropped);
@@ -79,7 +92,7 @@ Status StreamState::Load(const table::Engine& engine, table::ShardId shard) {
 Status StreamState::LoadRow(std::string_view key, std::string_view value) {
   FieldReader in(AsBytes(value));
   const auto version = in.Get<std::uint8_t>();
-  if (version > kStreamRowVersion) {
+  if (version > kExtendedStreamRowVersion) {
     return {Status::Kind::kNotSupported,
             "a row of a stream was written by a newer version of TernMQ; upgrade this node"};
   }
@@ -90,7 +103,10 @@ Status StreamState::LoadRow(std::string_view key, std::string_view value) {
     LogHead head;
     streams::GetFields(in, head.first, head.end, head.checksum, head.imported_us);
     in.Demand(head.first.offset <= head.end.offset);
-    logs_.emplace(partition, head);
+    StreamLog& log = logs_.try_emplace(partition, dirty_bytes_, head).first->second;
+    if (version == kExtendedStreamRowVersion) log.ReadExtension(in);
+  } else if (key == kUpgradeRowKey) {
+    uncounted_ms_ = in.Get<std::uint64_t>();
   } else if (key == MakePartitionRowKey(kQueueRow, partition)) {
     QueuePosition& queue = queues_[partition];
     std::vector<streams::Job> jobs;
@@ -98,7 +114,7 @@ Status StreamState::LoadRow(std::string_view key, std::string_view value) {
                        queue.dead_letters, queue.sink);
     for (const streams::Job& job : jobs) queue.jobs[job.offset] = job.failures;
   } else if (key.starts_with(kReaderRow) && key.size() > 9) {
-    streams::GetField(in, readers_[{SessionId(partition.id), std::string(key.substr(9))}].times_us);
+    streams::GetField(in, readers_[{SessionId(partition.id), std::string(key.substr(9))}].position);
   } else {
     in.Demand(false);
   }
@@ -106,18 +122,22 @@ Status StreamState::LoadRow(std::string_view key, std::string_view value) {
   return {Status::Kind::kCorrupt, "a row of a stream is corrupted"};
 }
 
-// One turn does this, so jobs and readers are only counted.
+// One turn does this, so jobs, readers, and kept and removed records are only counted.
 void StreamState::AddTo(StateHash& hash) const {
   FieldWriter out;
   for (const auto& [key, log] : logs_) {
     hash.Add(EncodeStreamRow(out, key));
-    hash.Add(EncodeLogRow(out, log.head()));
+    hash.Add(EncodeLogHead(out, log));
+    if (!log.HasExtension()) continue;
+    hash.Add(EncodeStreamRow(out, log.head().lead_us, log.head().largest_bytes, log.kept().size(),
+                             log.kept_bytes(), log.removed_count()));
   }
   for (const auto& [key, queue] : queues_) {
     hash.Add(EncodeStreamRow(out, key, queue.stream, queue.next_offset, queue.jobs.size(),
                              queue.GetOldestNeeded(), queue.finished, queue.lost,
                              queue.dead_letters, queue.sink));
   }
+  if (uncounted_ms_) hash.Add(*uncounted_ms_);
   if (!readers_.empty()) hash.Add(readers_.size());
 }
 

@@ -18,6 +18,20 @@ StreamScan::StreamScan(streams::call::Read read, std::vector<std::uint64_t> offs
   if (!offsets_.empty()) read_.from.offset = offsets_.front();
 }
 
+void StreamScan::SkipTrimmed(const streams::Position& first) {
+  trimmed_ += first.offset - std::min(first.offset, read_.from.offset);
+  SkipTo(first);
+}
+
+void StreamScan::Erase(const std::function<bool(std::uint64_t)>& is_removed) {
+  const std::vector<std::uint8_t> page = std::exchange(records_, {});
+  streams::Record record;
+  for (std::span<const std::uint8_t> rest = page; streams::TakeRecord(rest, record);) {
+    if (is_removed(record.position.offset)) continue;
+    records_.insert(records_.end(), record.encoded.begin(), record.encoded.end());
+  }
+}
+
 void StreamScan::SkipTo(const streams::Position& position) {
   if (position.offset >= next_.offset) next_ = position;
   read_.from.offset = std::max(read_.from.offset, position.offset);
@@ -29,7 +43,7 @@ void StreamScan::SkipTo(const streams::Position& position) {
 
 bool StreamScan::Wants(const streams::Record& record) const {
   const bool is_hidden = record.only_for != 0 || record.expires_at_ms <= message_ms_;
-  return (read_.includes_hidden || !is_hidden) &&
+  return (read_.includes_hidden || !is_hidden) && IsInTime(record) &&
          (read_.filter.empty() || mqtt::Matches(read_.filter, record.message.topic));
 }
 
@@ -47,9 +61,10 @@ bool StreamScan::AddBlock(std::span<const std::uint8_t> block) {
     is_searching_ = !StopsAt(record.position);
     if (!is_searching_) {
       next_ = record.position;
-      is_done_ = record.position.offset >= read_.before_offset ||
-                 (count_ == read_.records_max && (!read_.waits || Wants(record))) ||
-                 records_.size() >= read_.bytes_max || scanned_bytes_ >= kScannedBytesMax;
+      is_done_ =
+          record.position.offset >= read_.before_offset ||
+          (count_ == read_.records_max && (read_.waits ? Wants(record) : IsInTime(record))) ||
+          records_.size() >= read_.bytes_max || scanned_bytes_ >= kScannedBytesMax;
       if (is_done_) break;
       scanned_bytes_ += record.encoded.size();
       if (Wants(record)) {

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -33,14 +34,21 @@ struct QueuePosition {
   streams::SinkPosition sink = {};
   bool is_dirty = true;
 
-  [[nodiscard]] std::uint64_t GetOldestNeeded() const {
-    return jobs.empty() ? next_offset : jobs.begin()->first;
+  [[nodiscard]] std::uint64_t GetOldestNeeded(std::uint64_t from = 0) const {
+    const auto job = jobs.lower_bound(from);
+    return job == jobs.end() ? next_offset : job->first;
   }
   [[nodiscard]] std::vector<streams::Job> ListJobs() const;
 };
 
 class StreamState {
  public:
+  using ReaderKey = std::pair<SessionId, std::string>;
+  struct Reader {
+    std::vector<std::uint64_t> position;
+    bool is_dirty = true;
+  };
+
   explicit StreamState(YoungRows& young) : young_(young) {}
 
   // `message` is the entry's, with its payload. False if the entry is stale.
@@ -52,9 +60,18 @@ class StreamState {
   void Apply(const SettleEntry& entry);
   void Apply(const AdvanceSinkEntry& entry);
   void Apply(const PositionsEntry& entry);
+  void Apply(const RemoveRecordsEntry& entry);
+  void Upgrade(std::uint64_t downtime_ms) { uncounted_ms_ = uncounted_ms_.value_or(downtime_ms); }
   // Of one subscription, or of all if it is empty.
   void ErasePositions(SessionId session, std::string_view subscription = {});
 
+  // An UpgradeStreamsEntry has been applied.
+  [[nodiscard]] bool is_upgraded() const { return uncounted_ms_.has_value(); }
+  // The clock by which records age: shard time plus the downtime since the upgrade. Older records
+  // have plain shard time, so earlier downtime would add to the age of all of them.
+  [[nodiscard]] std::uint64_t GetAgeClock(std::uint64_t shard_ms, std::uint64_t message_ms) const {
+    return uncounted_ms_ ? message_ms - *uncounted_ms_ : shard_ms;
+  }
   // An empty one if nothing was ever appended.
   [[nodiscard]] const StreamLog& GetLog(streams::PartitionKey key) const;
   // Null before its start is logged.
@@ -66,7 +83,8 @@ class StreamState {
   [[nodiscard]] const std::map<streams::PartitionKey, QueuePosition>& queues() const {
     return queues_;
   }
-  // Of the blocks in memory.
+  [[nodiscard]] const std::map<ReaderKey, Reader>& readers() const { return readers_; }
+  // Of the records in memory.
   [[nodiscard]] std::uint64_t dirty_bytes() const { return dirty_bytes_; }
 
   // As the functions of Shard (stream_rows.cc).
@@ -77,23 +95,24 @@ class StreamState {
   void AddTo(StateHash& hash) const;
 
  private:
-  using ReaderKey = std::pair<SessionId, std::string>;
-  struct Reader {
-    std::vector<std::uint64_t> times_us;
-    bool is_dirty = true;
-  };
-
+  StreamLog& EditLog(streams::PartitionKey key) {
+    return logs_.try_emplace(key, dirty_bytes_).first->second;
+  }
   [[nodiscard]] bool TakeMoved(const AppendEntry& entry);
+  [[nodiscard]] bool Keep(streams::PartitionKey key, std::span<const std::uint8_t> bytes);
+  // Removes the partition's record if it is kept and no longer a job of any queue.
+  void MaybeRelease(streams::PartitionKey key, std::uint64_t offset);
   Status LoadRow(std::string_view key, std::string_view value);
 
   YoungRows& young_;
   std::map<streams::PartitionKey, StreamLog> logs_;
   std::map<streams::PartitionKey, QueuePosition> queues_;
   std::map<ReaderKey, Reader> readers_;
-  const StreamLog empty_log_;
-  std::vector<streams::Id> dropped_;  // whose rows the tables may still have
+  std::optional<std::uint64_t> uncounted_ms_;  // the shard's downtime at the upgrade
+  std::vector<streams::Id> dropped_;           // whose rows the tables may still have
   std::size_t dropped_in_checkpoint_ = 0;
   std::uint64_t dirty_bytes_ = 0;
+  const StreamLog empty_log_{dirty_bytes_};
   FieldWriter scratch_;
 };
 

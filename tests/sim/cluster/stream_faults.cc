@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/stream_faults.h"
 
 #include <memory>
+#include <span>
 #include <utility>
 #include <variant>
 
@@ -58,7 +59,11 @@ void FaultyStreamLink::EditCall(streams::Call& call) {
   }
   auto* const save = std::get_if<streams::call::SavePositions>(&call.body);
   if (save != nullptr && fault_ == Fault::kPositionsAhead) {
-    for (std::uint64_t& time_us : save->times_us) time_us += 500'000;
+    // See EncodePosition(): the offsets follow the sequence numbers.
+    const std::size_t partitions = (save->position.size() - 4) / 2;
+    for (std::uint64_t& offset : std::span(save->position).subspan(partitions, partitions)) {
+      if (offset < streams::kNever - 1) offset += 5;
+    }
   }
   auto* const work = std::get_if<streams::call::Work>(&call.body);
   if (work == nullptr) return;

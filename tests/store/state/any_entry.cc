@@ -195,11 +195,19 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
       entry.fields = ClockEntry{Below(2) * Below(kWallTimeMsMax), Below(kDowntimeMsMax)};
       break;
     case 22:
-      entry.fields = AppendEntry{Message(),   {{random_(), 3}},
-                                 AnySource(), 0,
-                                 random_(),   static_cast<AppendEntry::Cause>(Below(5)),
-                                 random_(),   {random_(), 1, 2, 3},
-                                 random_(),   Text()};
+      entry.fields = AppendEntry{Message(),
+                                 {{random_(), 3}},
+                                 AnySource(),
+                                 0,
+                                 random_(),
+                                 static_cast<AppendEntry::Cause>(Below(6)),
+                                 random_(),
+                                 {random_(), 1, 2, 3},
+                                 random_(),
+                                 Text(),
+                                 1,
+                                 random_(),
+                                 {.attempts = static_cast<std::uint32_t>(Below(2))}};
       break;
     case 23:
       entry.fields = TrimStreamEntry{{random_(), 1}, {random_(), 1, 2, 3}, Below(2) == 0};
@@ -218,6 +226,12 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
       break;
     case 28:
       entry.fields = AdvanceSinkEntry{{{random_(), 1}, 2, random_(), random_()}};
+      break;
+    case 29:
+      entry.fields = UpgradeStreamsEntry{};
+      break;
+    case 30:
+      entry.fields = RemoveRecordsEntry{{random_(), 1}, {random_(), random_()}};
       break;
     default: {
       PickEntry pick;

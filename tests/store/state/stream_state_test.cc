@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <deque>
+#include <map>
 #include <random>
 
 #include "broker/store/state/shard.h"
@@ -66,10 +67,39 @@ class StreamModel : public testing::Test {
   Status RunScan(StreamScan& scan) {
     const StreamLog& log = shard->streams().GetLog(kKey);
     Status status;
-    while (status.ok() && !log.Scan(scan)) {
-      status = ReadStoredBlocks(tables.engine(), kShardId, log.stored_end(), scan);
+    for (std::uint64_t stored_end = 0; status.ok() && (stored_end = log.Scan(scan)) != 0;) {
+      status = ReadStoredBlocks(tables.engine(), kShardId, stored_end, scan);
     }
     return status;
+  }
+  std::map<std::uint64_t, std::string> ReadEncoded(std::vector<std::uint64_t> offsets = {}) {
+    std::map<std::uint64_t, std::string> records;
+    const bool is_listed = !offsets.empty();
+    for (streams::Position from; from.offset < end.offset && (!is_listed || !offsets.empty());) {
+      StreamScan scan({.key = kKey, .from = {from.offset}, .includes_hidden = true}, offsets, 0);
+      EXPECT_TRUE(RunScan(scan).ok());
+      streams::Record record;
+      for (auto rest = scan.records(); streams::TakeRecord(rest, record);) {
+        records[record.position.offset] = AsText(record.encoded);
+      }
+      from = scan.next();
+      std::erase_if(offsets, [&from](std::uint64_t offset) { return offset < from.offset; });
+    }
+    return records;
+  }
+  bool Keep(const std::string& encoded) {
+    AppendEntry entry = MakeAppend("a", encoded);
+    entry.cause = AppendEntry::Cause::kKeep;
+    return Apply(entry);
+  }
+  std::size_t CountBlockRows() {
+    std::size_t rows = 0;
+    const auto count = [&rows](auto, auto) {
+      ++rows;
+      return Status();
+    };
+    EXPECT_TRUE(tables.engine().Scan(kShardId, table::Table::kStreamBlocks, count).ok());
+    return rows;
   }
   void CheckRead() {
     const streams::Position at = model[random() % model.size()].position;
@@ -129,8 +159,82 @@ TEST_F(StreamModel, ReadsFindEachPosition) {
   }
   Apply(DropStreamEntry{kKey.id});
   Restart();
-  const auto refuse = [](auto, auto) { return Status(Status::Kind::kCorrupt, "a row is left"); };
-  EXPECT_TRUE(tables.engine().Scan(kShardId, table::Table::kStreamBlocks, refuse).ok());
+  EXPECT_EQ(CountBlockRows(), 0U);
+}
+
+TEST_F(StreamModel, KeptRecordsLastAsLongAsTheirJobs) {
+  constexpr streams::PartitionKey kQueue{2, 2};
+  Apply(StartQueueEntry{kQueue, kKey.id});
+  std::map<std::uint64_t, std::string> jobs;
+  for (int round = 0; round < 40 && !HasFailure(); ++round) {
+    const bool is_durable = random() % 3 != 0;
+    BeginCheckpoint(is_durable || random() % 2 == 0);
+    SettleEntry settle{kQueue};
+    for (std::uint64_t left = 1 + random() % 20; left > 0; --left) {
+      settle.opened.push_back(end.offset);
+      Append();
+    }
+    settle.next_offset = end.offset;
+    jobs.merge(ReadEncoded(settle.opened));
+    for (const auto& [offset, encoded] : jobs) {
+      if (random() % 3 == 0) settle.finished.push_back(offset);
+    }
+    for (const std::uint64_t offset : settle.finished) jobs.erase(offset);
+    Apply(settle);
+    const std::uint64_t first = shard->streams().GetLog(kKey).first().offset;
+    if (random() % 2 == 0 && std::distance(jobs.lower_bound(first), jobs.end()) > 1) {
+      EXPECT_FALSE(Keep(jobs.rbegin()->second)) << "it would trim an open job";
+      for (const auto& [offset, encoded] : jobs) EXPECT_EQ(Keep(encoded), offset >= first);
+      EXPECT_EQ(ReadEncoded().size(), jobs.size() + end.offset - 1 - jobs.rbegin()->first);
+    }
+    shard->CheckpointDone(is_durable);
+    if (random() % 5 == 0) Restart();
+    const std::map<std::uint64_t, std::string> all = ReadEncoded();
+    EXPECT_TRUE(std::ranges::includes(all, jobs));
+  }
+  ASSERT_FALSE(shard->streams().GetLog(kKey).kept().empty());
+  Apply(StartQueueEntry{kQueue, kKey.id, streams::kNever});
+  Apply(TrimStreamEntry{kKey, end});
+  Restart();
+  EXPECT_EQ(CountBlockRows(), 0U);
+}
+
+TEST_F(StreamModel, RemovedRecordsSurviveARestartUntilTheyAreTrimmed) {
+  for (int i = 0; i < 200; ++i) Append();
+  RemoveRecordsEntry entry{kKey, {150, 150, 200}};
+  for (std::uint64_t offset = 0; offset < 130; ++offset) entry.offsets.push_back(offset);
+  Apply(entry);
+  Restart();
+  const StreamLog& log = shard->streams().GetLog(kKey);
+  EXPECT_EQ(log.removed_count(), 131U);
+  EXPECT_EQ(log.SkipRemoved(), 130U);
+  Apply(TrimStreamEntry{kKey, model[129].position});
+  EXPECT_EQ(log.removed_count(), 2U);
+  EXPECT_TRUE(log.IsRemoved(129) && log.IsRemoved(150));
+}
+
+TEST_F(StreamModel, AnUpgradeFreesTheTimesAndCountsOnlyLaterDowntime) {
+  const auto append_at = [this](std::uint64_t time_us) {
+    AppendEntry entry = MakeAppend("a", "x");
+    entry.time_us = time_us;
+    Apply(entry);
+    end = shard->streams().GetLog(kKey).end();
+    const std::string encoded = ReadEncoded().rbegin()->second;
+    streams::Record record;
+    auto bytes = AsBytes(encoded);
+    EXPECT_TRUE(streams::TakeRecord(bytes, record));
+    return std::pair(record.GetTimeUs(), record.position.shard_ms);
+  };
+  Apply(ClockEntry{0, 7000});
+  append_at(900'000'000);
+  EXPECT_EQ(append_at(5), std::pair(std::uint64_t{900'000'001}, now_ms));
+  Apply(UpgradeStreamsEntry{});
+  Apply(ClockEntry{0, 7500});
+  Apply(UpgradeStreamsEntry{});
+  EXPECT_EQ(append_at(6), std::pair(std::uint64_t{6}, now_ms + 500));
+  Restart();
+  EXPECT_EQ(append_at(6), std::pair(std::uint64_t{7}, now_ms + 500));
+  EXPECT_EQ(end.time_us, 900'000'004U);
 }
 
 TEST_F(StreamModel, AMissingBlockIsAnErrorAndNoGap) {
