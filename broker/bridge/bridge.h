@@ -63,6 +63,7 @@ class Bridge final : public std::enable_shared_from_this<Bridge>,
   void OnLost(Endpoint& endpoint, std::string why) override;
   // Link::Delegate
   void OnRemoteSubscribed(std::string refusal) override;
+  void OnRefusalEnded() override;
   void OnLinkTimeout(std::string why) override { FailRemote(std::move(why)); }
 
   void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;

@@ -174,6 +174,11 @@ void Bridge::OnRemoteSubscribed(std::string refusal) {
   local_.Replay(filters);
 }
 
+void Bridge::OnRefusalEnded() {
+  if (status_.last_error == std::exchange(refusal_, {})) status_.last_error.clear();
+  log::Info("bridge subscribed", {{"bridge", definition_.name}});
+}
+
 void Bridge::FinishSetup() {
   std::vector<std::string> markers;
   for (const std::string& filter : std::exchange(plan_.obsolete_remote, {})) {

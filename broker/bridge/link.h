@@ -26,6 +26,9 @@ class Link final : private net::TimerOwner {
     // The remote broker has answered every subscription change, and the retained values may be
     // replayed. `refusal` is empty if it made all subscriptions as requested.
     virtual void OnRemoteSubscribed(std::string refusal) = 0;
+    // The remote broker has accepted a stream or queue that it had refused, and refuses nothing
+    // else.
+    virtual void OnRefusalEnded() = 0;
     // May destroy the link.
     virtual void OnLinkTimeout(std::string why) = 0;
 
@@ -98,6 +101,7 @@ class Link final : private net::TimerOwner {
   void ResolveInherited(bool resumed);
   void AdvanceSetup();
   void SendSubscriptions();
+  void SendSubscription(mqtt::PacketId id, Filter filter);
   void OnSetupTimer();
   void OnSetupTick();
   void FinishSetup();
@@ -137,6 +141,9 @@ class Link final : private net::TimerOwner {
   bool window_filled_ = false;  // since the last tick
   std::map<mqtt::PacketId, Filter> unanswered_filters_;
   std::string refusal_;
+  // Streams and queues that the remote broker has refused. They may be created later.
+  std::map<mqtt::PacketId, Filter> retried_filters_;
+  bool has_lasting_refusal_ = false;
   bool connected_ = false;     // as the state topic has it
   bool acknowledged_ = false;  // any message
   // The remote broker has refused a message for now, or owes the answer to the first one or to one

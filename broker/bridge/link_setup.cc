@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/bridge/link.h"
+#include "broker/streams/subscription.h"
 
 namespace tern::bridge {
 
@@ -12,6 +13,7 @@ namespace {
 // A broker that has our old session repeats its unfinished QoS 2 exchanges at once [MQTT-4.4.0-1].
 constexpr std::uint64_t kRepeatsMs = 10'000;
 constexpr std::uint64_t kSubscribeMs = 60'000;
+constexpr std::uint64_t kResubscribeMs = 5000;
 // Neither broker says when a queue or its retained values end, so a quiet tick counts as the end.
 constexpr std::uint64_t kTickMs = 250;
 constexpr std::uint32_t kTicksMax = 40;
@@ -54,7 +56,10 @@ void Link::AdvanceSetup() {
 }
 
 void Link::OnSetupTimer() {
-  if (step_ == Step::kDraining || step_ == Step::kMerging) {
+  if (step_ == Step::kDone) {
+    for (const auto& [id, filter] : std::exchange(retried_filters_, {}))
+      SendSubscription(id, filter);
+  } else if (step_ == Step::kDraining || step_ == Step::kMerging) {
     if (reactor_.input_suspended()) return reactor_.ArmAfter(setup_timer_, kTickMs);
     OnSetupTick();
   } else if (reactor_.input_suspended()) {
@@ -89,6 +94,7 @@ void Link::OnSetupTick() {
 void Link::FinishSetup() {
   step_ = Step::kDone;
   setup_timer_.Cancel();
+  if (!retried_filters_.empty()) reactor_.ArmAfter(setup_timer_, kResubscribeMs);
   in_.set_merging(false);
   context_.history.remote_values.EndMerge();
   ConfirmValues();
@@ -114,17 +120,21 @@ void Link::SendSubscriptions() {
     unanswered_filters_.emplace(id, Filter{filter});
   }
   for (const Filter& filter : subscribe_) {
-    const mqtt::Subscription wanted{.filter = filter.text,
-                                    .qos = std::min(filter.qos, max_qos),
-                                    .no_local = !filter.text.starts_with("$share/"),
-                                    .retain_as_published = true,
-                                    .retain_handling = 0};
-    mqtt::Subscribe packet;
-    packet.packet_id = ++id;
-    packet.subscriptions = mqtt::Subscriptions(std::span(&wanted, 1));
-    context_.remote.Send(packet, terms.version);
-    unanswered_filters_.emplace(id, Filter{filter.text, wanted.qos});
+    SendSubscription(++id, {filter.text, std::min(filter.qos, max_qos)});
   }
+}
+
+void Link::SendSubscription(mqtt::PacketId id, Filter filter) {
+  const mqtt::Subscription wanted{.filter = filter.text,
+                                  .qos = filter.qos,
+                                  .no_local = !filter.text.starts_with("$share/"),
+                                  .retain_as_published = true,
+                                  .retain_handling = 0};
+  mqtt::Subscribe packet;
+  packet.packet_id = id;
+  packet.subscriptions = mqtt::Subscriptions(std::span(&wanted, 1));
+  context_.remote.Send(packet, context_.terms.version);
+  unanswered_filters_.emplace(id, std::move(filter));
 }
 
 void Link::OnSubscriptionAnswer(mqtt::PacketId id, std::span<const std::uint8_t> codes) {
@@ -132,6 +142,16 @@ void Link::OnSubscriptionAnswer(mqtt::PacketId id, std::span<const std::uint8_t>
   if (asked.empty()) return;
   const auto reason = codes.empty() ? mqtt::Reason::kSuccess : static_cast<mqtt::Reason>(codes[0]);
   const Filter& filter = asked.mapped();
+  if (mqtt::IsError(reason) && streams::IsReservedTopic(filter.text)) {
+    retried_filters_.emplace(id, filter);
+    if (step_ == Step::kDone) reactor_.ArmAfter(setup_timer_, kResubscribeMs);
+  } else if (mqtt::IsError(reason) || static_cast<mqtt::QoS>(reason) < filter.qos) {
+    has_lasting_refusal_ = true;
+  }
+  if (step_ == Step::kDone && retried_filters_.empty() && unanswered_filters_.empty() &&
+      !has_lasting_refusal_) {
+    delegate_.OnRefusalEnded();
+  }
   if (mqtt::IsError(reason)) {
     refusal_ = "the remote broker refused the filter " + QuoteText(filter.text) + ": " +
                DescribeReason(reason, {});

@@ -1,8 +1,9 @@
 """What a bridge subscribes to and keeps: shared subscriptions, many rules, and a queue that ends with the connection."""
 
 from bridge_case import NAME, BridgeCase, make_bridge, make_payloads, make_rule
-from harness import main
+from harness import main, wait_for
 from scripted_remote import ScriptedRemote
+from support.admin_port import ask
 from support.mosquitto import needs_mosquitto
 
 DISCARDING = {"keep_offline": False}
@@ -40,6 +41,19 @@ class SubscriptionTest(BridgeCase):
         local = self.start_connected(make_bridge(remote.port, *(make_rule(f"t/{number}", "both") for number in range(300))))
         self.assert_carries(local, remote, "t/298")
         self.assert_carries(remote, local, "t/299")
+
+
+class RemoteQueueTest(BridgeCase):
+    def test_an_in_rule_joins_a_queue_that_is_created_later(self):
+        remote = self.start_ternmq()
+        self.assertEqual(ask(remote, "POST", "/queues", {"name": "other", "filter": "other", "max_bytes": "1MiB"})[0], 200)
+        local = self.start_connected(make_bridge(remote.port, make_rule("$queue/jobs", "in")))
+        self.assertIn("refused the filter", ask(local, "GET", f"/bridges/{NAME}")[1]["last_error"])
+        worker = self.connect(local, "jobs/#", qos=1)
+        self.assertEqual(ask(remote, "POST", "/queues", {"name": "jobs", "filter": "jobs/#", "max_bytes": "1MiB"})[0], 200)
+        self.publish(remote, "jobs/a", *make_payloads(20))
+        self.assertEqual(worker.read_payloads(20), make_payloads(20))
+        wait_for(lambda: not ask(local, "GET", f"/bridges/{NAME}")[1]["last_error"], "the error to end")
 
 
 class DiscardingQueueTest(BridgeCase):
