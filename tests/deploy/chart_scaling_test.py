@@ -131,10 +131,16 @@ class Scaling(unittest.TestCase):
         code, output = self.run_job(3, PODS[:3], **update)
         self.assertEqual(code, 1, output)
         self.assertIn(f"cannot start a rolling update: {PODS[0]} is down", output)
+        (self.folder / "admin/next").write_text("next-next-next-next")
+        next_token = {**VALUES["admin"], "tokenSecret": {"name": "admin-2", "key": "next"}}
+        code, output = self.run_job(3, PODS[:3], **update, admin=next_token)
+        self.assertEqual(code, 1, output)
+        self.assertIn(f"cannot start a rolling update: {PODS[0]} is not ready", output)
         self.assertEqual(self.run_job(3, PODS[1:3])[0], 0, "no pod restarts")
         self.assertEqual(self.run_job(3, PODS[:3], **update, updateStrategy={"type": "OnDelete"})[0], 0)
         pods[0].start()
         self.assertEqual(self.run_job(3, PODS[:3], image=update["image"])[0], 0)
+        self.assertEqual(self.run_job(3, PODS[:3], admin=next_token)[0], 0)
 
         # Two nodes tolerate no failure, so ternctl has to be forced.
         code, output = self.run_job(2, PODS[:3])

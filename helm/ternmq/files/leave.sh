@@ -89,13 +89,38 @@ request_leaves() {
   done
 }
 
+# Asks `endpoint` without a token, also over plain HTTP, because the upgrade may be the one that turns TLS on.
+check_health() {
+  ternctl --endpoint "$endpoint" health 2>&1 ||
+    env -u TERNCTL_CA_FILE -u TERNCTL_TLS_SERVER_NAME ternctl --endpoint "$endpoint" health 2>&1
+}
+
+# Sets `states` from the pods' readiness, for when they refuse the credentials of the new revision. Fails if none is ready.
+probe_pods() {
+  local i
+  states=()
+  for ((i = REPLICAS - 1; i >= 0; i--)); do
+    endpoint=$STATEFULSET-$i.$headless:$ADMIN_PORT
+    if check_health >/dev/null; then
+      states[i]=up
+    elif ((${#states[@]} > 0)) || getent hosts "${endpoint%:*}" >/dev/null; then
+      states[i]="not ready"
+    fi
+  done
+  [[ " ${states[*]} " == *" up "* ]]
+}
+
+fetch_states() {
+  if fetch_members; then classify_members; else probe_pods; fi
+}
+
 # Sets `problem` if a node is down or catching up, unless the upgrade restarts no ready pod.
 find_missing_node() {
   local node health updated ready=0
   problem=
   for node in "${!states[@]}"; do
     endpoint=$STATEFULSET-$node.$headless:$ADMIN_PORT
-    if [[ ${states[node]} == up ]] && health=$(run_ternctl health); then
+    if [[ ${states[node]} == up ]] && health=$(check_health); then
       ready=$((ready + 1))
     elif ((node == REPLICAS - 1)); then
       continue # Its pod is replaced first.
@@ -113,7 +138,7 @@ find_missing_node() {
 await_all_nodes() {
   # Less than Helm's default timeout, so that Helm shows the advice.
   local end=$((SECONDS + (TIMEOUT_SECONDS < 180 ? TIMEOUT_SECONDS : 180)))
-  while fetch_members && classify_members && find_missing_node && [[ $problem ]]; do
+  while fetch_states && find_missing_node && [[ $problem ]]; do
     if ((SECONDS >= end)); then
       echo "cannot start a rolling update: $problem, so stopping another pod could stop the cluster. Upgrade again when it is ready." \
         "If this upgrade is its repair, upgrade with updateStrategy.type=OnDelete, and delete that pod first" >&2
@@ -141,6 +166,7 @@ while true; do
     request_leaves
   elif [[ ! $last_answer ]] && ! may_have_surplus_pods; then
     echo "there are no pods beyond the first $REPLICAS"
+    [[ ! ${UPDATED_PODS-} || ! ${TOKEN_FILE-} ]] || await_all_nodes
     exit 0
   fi
   [[ $problem == "$reported" ]] || echo "waiting: $problem"
