@@ -89,6 +89,8 @@ void Configuration::Apply(Node& node, std::vector<std::string> problems) {
   for (const config::UnappliedEntry& entry : reloaded.unapplied) {
     if (entry.is_refused) reloaded.problems.push_back(entry.ToText());
   }
+  if (std::ranges::any_of(reloaded.unapplied, &config::UnappliedEntry::is_refused))
+    partial_reloads_.Add();
   if (is_valid) LogReloadResult(reloaded);
   const std::lock_guard lock(mutex_);
   done_ = begun_;

@@ -17,6 +17,7 @@
 #include "broker/admin/handlers/config_calls.h"
 #include "broker/config/load.h"
 #include "broker/node/watched_files.h"
+#include "storage/base/counter.h"
 
 namespace tern::node {
 
@@ -35,7 +36,7 @@ class Configuration final : public admin::ConfigSource {
   // The same, if the watched file has changed.
   void Poll(Node& node);
   [[nodiscard]] std::uint64_t failed_reloads() const {
-    return file_.failures() + peer_files_.failures();
+    return file_.failures() + peer_files_.failures() + partial_reloads_.Value();
   }
   [[nodiscard]] bool is_refused() const { return file_.is_refused() || peer_files_.is_refused(); }
 
@@ -56,6 +57,7 @@ class Configuration final : public admin::ConfigSource {
   WatchedFiles peer_files_{
       [this](std::vector<std::string>& problems) { CheckPeerFiles(problems); }};
   std::vector<config::Change> changes_;  // from ReadAgain() to Apply()
+  Counter partial_reloads_;              // in which an entry was refused
   mutable std::mutex mutex_;
   std::condition_variable reloaded_;
   config::Loaded in_force_;

@@ -124,7 +124,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} failed to reload its configuration or credentials"
-          description: "The previous files remain in use. The log gives the file and line of the error."
+          description: "The previous files or entries remain in use. The log names the error."
 
       - alert: TernmqReconnectStorm
         # Clients that move here and stay, as in a rolling restart or a rebalance, change the number of connections and are subtracted.

@@ -144,6 +144,7 @@ class OneNode(DefinitionsCase):
         self.assertIn("queue jobs is refused: filter: is fixed", first["problems"][1])
         self.assertEqual(self.reload(node)["problems"], first["problems"])
         node.await_lines("configured entry is refused", 6)
+        self.assertEqual(node.metric("ternmq_auth_reloads_total", result="failed"), 2)
         self.assertNotIn("key=queues", node.log())
         self.assertIn("not in force", self.show(node, "/config?prefix=queues")["settings"][0]["origin"])
 
