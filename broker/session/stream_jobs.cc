@@ -73,7 +73,8 @@ void StreamSubscriptions::CheckJobTimeouts(std::uint64_t now_ms) {
     if (now_ms < sent.started_ms + feed.window().timeout_ms()) continue;
     if (!sent.is_revoked) RevokeJob(feed, sent);
     is_stalled = is_stalled || sent.sequence == current;
-    is_hung = is_hung || (progress_ms != 0 && now_ms >= sent.started_ms + progress_ms);
+    is_hung = is_hung ||
+              (progress_ms != 0 && now_ms >= std::max(sent.started_ms, acked_ms_) + progress_ms);
   }
   for (auto& [packet_id, sent] : in_flight_) {
     if (sent.sequence <= current) continue;

@@ -196,6 +196,12 @@ TEST_F(QueueMember, AParallelOneGoesOnBesideAJobThatHangs) {
   Pass(2000);
   const Texts later = PublishNumbers("q/", 20);
   EXPECT_EQ(Drain(member), later);
+  for (auto left = config::Mqtt().progress_timeout; left.count() > 0;
+       left -= std::chrono::seconds(20)) {
+    Pass(20'000);
+    PublishNumbers("q/", 1);
+    EXPECT_THAT(Drain(member), SizeIs(1));
+  }
   member.Ack(mqtt::PacketType::kPuback, hanging.at(0).packet_id, mqtt::Reason::kUnspecifiedError);
   EXPECT_THAT(Drain(member, "ternmq-attempt"), ElementsAre("2"));
 }
@@ -207,6 +213,22 @@ TEST_F(QueueMember, IdleOnesComeFirstInEveryPartition) {
   PublishNumbers("q/", 4, 4);
   Pass(100);
   for (Peer* const member : members) EXPECT_THAT(member->TakePublishes(), SizeIs(1));
+}
+
+TEST_F(QueueMember, AnIdleOneComesFirstEvenIfItAnswersLate) {
+  Define(8);
+  Peer& far = Join("far", "$queue/q");
+  Peer& near = Join("near", "$queue/q");
+  Connect("skips a reactor");
+  Peer& beside_near = Connect("publisher");
+  Pass(100);
+  rig.Hold(0);
+  for (const char* topic : {"q/0", "q/1"}) beside_near.Publish(topic, "x", mqtt::QoS::k1);
+  Pass(40);
+  rig.ReleaseReactor();
+  Pass(100);
+  EXPECT_THAT(near.TakePublishes(), SizeIs(1));
+  EXPECT_THAT(far.TakePublishes(), SizeIs(1));
 }
 
 TEST_F(QueueMember, ThoseThatTakeOneJobAndLeaveServeEveryPartition) {

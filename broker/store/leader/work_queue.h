@@ -65,10 +65,13 @@ class WorkQueue {
     std::string scope = {};
     State state = State::kWaiting;
     std::uint32_t room = 0;
+    bool is_busy_elsewhere = false;  // It has declined a wakeup for the jobs that are ready.
     std::int64_t woken_until_ms = 0;
     std::uint64_t denied_before = 0;  // It may read no ready job below this offset.
     JobTable::Offsets held = {};
     std::shared_ptr<char> alive = std::make_shared<char>();
+
+    [[nodiscard]] std::size_t load() const { return held.size() + (is_busy_elsewhere ? 1 : 0); }
   };
 
   // Wraps a callback, which then does nothing once `guard` is replaced or destroyed.

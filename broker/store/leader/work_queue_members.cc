@@ -56,6 +56,7 @@ void WorkQueue::Work(CallKey call, const streams::call::Work& work) {
     member.room = work.room;
   } else if (member.state == Member::State::kWoken) {
     member.state = Member::State::kBusy;
+    member.is_busy_elsewhere = member.held.empty();
   }
 }
 
@@ -78,6 +79,7 @@ void WorkQueue::ServeMembers() {
   const std::uint64_t lowest_ready = jobs_.TakeLowestReady();
   for (Member& member : members_) {
     member.denied_before = std::min(member.denied_before, lowest_ready);
+    if (jobs_.ready().empty() || !member.held.empty()) member.is_busy_elsewhere = false;
     if (member.state == Member::State::kWoken && member.woken_until_ms <= context_.now_ms) {
       member.state = Member::State::kBusy;
     }
@@ -89,7 +91,7 @@ void WorkQueue::ServeMembers() {
     // The first one to ask leaves the others their part of a burst.
     if (!share) share = ComputeShare();
     const std::size_t held = member->held.size();
-    Give(*member, std::min<std::size_t>(member->room, *share - std::min(*share, held)));
+    Give(*member, std::min<std::size_t>(member->room, *share - std::min(*share, member->load())));
     if (member->held.size() > held) members_.splice(members_.end(), members_, member);
   }
   WakeMembers();
@@ -101,7 +103,7 @@ std::size_t WorkQueue::ComputeShare() {
   loads_.clear();
   for (Member& member : members_) {
     if (member.state == Member::State::kBusy || FindJobFor(member, 0) == nullptr) continue;
-    loads_.push_back(member.held.size());
+    loads_.push_back(member.load());
   }
   if (loads_.empty()) return 0;
   const std::size_t backlog = jobs_.ready().size() + log().end().offset - progress_.next_offset;
@@ -120,7 +122,7 @@ void WorkQueue::WakeMembers() {
       static_cast<std::size_t>(std::ranges::count(members_, Member::State::kWoken, &Member::state));
   for (Member& member : members_) {
     if (member.state == Member::State::kWaiting && woken < jobs_.ready().size() &&
-        member.held.size() < share && FindJobFor(member, 0) != nullptr) {
+        member.load() < share && FindJobFor(member, 0) != nullptr) {
       ++woken;
       member.state = Member::State::kWoken;
       member.woken_until_ms = context_.now_ms + kWakeupTimeoutMs;
