@@ -22,6 +22,7 @@ MemoryPlan PlanMemory(std::uint64_t budget_bytes) noexcept {
   plan.journal_inbox_bytes = share(64, 2, 16);
   plan.handoff_bytes = share(16, 8, 64);
   plan.body_cache_bytes = share(16, 4, 160);
+  plan.stream_page_bytes = share(16, 2, 1024);
   plan.resumed_clients = std::min<std::uint64_t>(budget_bytes / 20 / kConnectionBytes, 4096);
   return plan;
 }

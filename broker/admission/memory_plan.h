@@ -19,6 +19,7 @@ struct MemoryPlan {
   std::uint64_t journal_inbox_bytes = 0;  // records that wait for the journal's thread
   std::uint64_t handoff_bytes = 0;        // on the way from one reactor to another
   std::uint64_t body_cache_bytes = 0;     // payloads that are kept to cross a link only once
+  std::uint64_t stream_page_bytes = 0;    // for the readers of streams, and as much for sinks
   std::uint64_t resumed_clients = 0;      // how many may connect while the budget is exhausted
 };
 

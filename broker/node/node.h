@@ -50,6 +50,7 @@
 #include "broker/net/handshaker.h"
 #include "broker/net/reactor.h"
 #include "broker/node/admin_port.h"
+#include "broker/node/admission_of.h"
 #include "broker/node/configuration.h"
 #include "broker/node/expiry_watch.h"
 #include "broker/node/file_budget.h"
@@ -199,7 +200,7 @@ class Node {
   auth::Authority authority_;
   const std::unique_ptr<Peers> peers_;
   replica::ShardLoops store_;
-  sink::Sinks sinks_{store_};
+  sink::Sinks sinks_{store_, PlanMemory(settings_.node).stream_page_bytes};
   std::vector<std::unique_ptr<net::Reactor>> reactors_;
   std::vector<std::unique_ptr<session::Sessions>> sessions_;
   std::vector<std::unique_ptr<replica::StoreLink>> links_;

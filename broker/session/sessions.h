@@ -36,6 +36,7 @@
 #include "broker/session/limit_log.h"
 #include "broker/session/listener_options.h"
 #include "broker/session/outbox.h"
+#include "broker/session/page_budget.h"
 #include "broker/session/publisher.h"
 #include "broker/session/rate_limit.h"
 #include "broker/session/route_feed.h"
@@ -98,7 +99,8 @@ class Sessions final : public net::HandlerFactory,
     bool protect_sessions = false;                 // auth.protect_sessions
     std::function<bool()> is_drained = nullptr;    // null on a single node
     std::size_t history_clients = 2048;
-    bool requires_tenant = false;  // tenancy.required
+    std::uint64_t stream_page_bytes = std::uint64_t{64} << 20U;  // see PageBudget
+    bool requires_tenant = false;                                // tenancy.required
     bool expects_tenants = false;  // the configuration mentions them, though none may exist yet
     // Null without tenancy.auto_create. Does not block. Calls `done` once, on any thread, when the
     // tenant is in force on all nodes or could not be created.
@@ -297,6 +299,7 @@ class Sessions final : public net::HandlerFactory,
 
   // Memory (sessions_memory.cc).
   [[nodiscard]] Unanswered::Totals& unanswered() noexcept { return unanswered_; }
+  [[nodiscard]] PageBudget& page_budget() noexcept { return page_budget_; }
   [[nodiscard]] bool ExceedsPublishBytes() const noexcept {
     return unanswered_.payload_bytes > environment_.publish_bytes_max ||
            MayOverrunDisk(unanswered_.payload_bytes);
@@ -351,6 +354,7 @@ class Sessions final : public net::HandlerFactory,
   tenancy::FullTenants full_tenants_;
   TenantMeter::Table meters_;
   Unanswered::Totals unanswered_;  // outlives the clients
+  PageBudget page_budget_{environment_.stream_page_bytes, environment_.pressure};  // likewise
   routing::EpochDomain::Reader reader_;
   std::unique_ptr<hook::Link> hooks_;                          // outlives the clients
   std::vector<std::unique_ptr<Client>> clients_;               // by the slot of their handle

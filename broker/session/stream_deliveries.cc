@@ -86,8 +86,10 @@ void StreamSubscriptions::Pump() {
     const std::uint32_t room_before = room;
     std::uint32_t none = 0;
     StreamFeed& feed = active->second.feed;
-    due_ms =
-        std::min(due_ms, feed.Pull(active->second.subscription != nullptr ? room : none, now_ms));
+    const StreamSubscription* const subscription = active->second.subscription;
+    const bool has_room = takes_records && subscription != nullptr &&
+                          outbound.HasRoomForRecord(subscription->options.qos);
+    due_ms = std::min(due_ms, feed.Pull(subscription != nullptr ? room : none, has_room, now_ms));
     if (room != room_before) last_pulled_ = number;
     if (feed.claimed() != 0 && !job_timer_.armed()) sessions.Arm(job_timer_, now_ms + kCheckJobsMs);
   }

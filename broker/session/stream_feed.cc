@@ -6,10 +6,11 @@
 namespace tern::session {
 namespace {
 
-// A reader holds or awaits so many pages, each of which may end with a large record. With more
+// A reader holds or awaits so many pages. With more
 // partitions than that, it waits at their ends with reads that return no record.
 constexpr std::size_t kReaderPagesMax = 4;
-constexpr std::uint32_t kReaderPageBytes = 256U << 10U;
+// How often a reader asks for the memory for a large record.
+constexpr std::uint64_t kReserveRecordMs = 20;
 // A partition does not know what a member holds of the others. So a member that has acknowledged
 // nothing for this long asks for one job in each such interval, and idle members come first.
 constexpr std::uint64_t kJobPaceMs = 10;
@@ -26,6 +27,8 @@ StreamFeed::StreamFeed(Setup setup, const streams::Target& target,
       partitions_(target.stream->partitions),
       last_asked_(is_member_ ? setup_.seed % target.stream->partitions : 0),
       lost_(position.lost) {
+  if (!is_member_)
+    pages_claim_ = setup_.budget.AddReader(std::min(partitions_.size(), kReaderPagesMax));
   for (std::uint32_t number = 0; number < partitions_.size(); ++number) {
     partitions_[number].shard = target.stream->ShardOf(number, setup_.shards);
     if (is_member_) continue;
@@ -56,6 +59,8 @@ void StreamFeed::TakeReply(const std::shared_ptr<const streams::Reply>& reply,
       (!is_member_ && (partitions_.size() <= kReaderPagesMax || partition.cursor.is_seeking()));
   if (!is_member_) lost_ += partition.cursor.Advance(*reply);
   partition.asked = 0;
+  partition.next_bytes = reply->next_bytes;
+  partition.record_claim = {};
   partition.page = reply;
   partition.rest = reply->records.bytes();
   partition.taken = 0;
@@ -74,15 +79,13 @@ bool StreamFeed::Next(Item& item) {
   return true;
 }
 
-std::uint64_t StreamFeed::Pull(std::uint32_t& room, std::uint64_t now_ms) {
-  if (!is_member_) {
-    PullPages();
-    return streams::kNever;
-  }
+std::uint64_t StreamFeed::Pull(std::uint32_t& room, bool has_room, std::uint64_t now_ms) {
+  if (!is_member_) return PullPages(has_room, now_ms);
   const auto count = static_cast<std::uint32_t>(partitions_.size());
   auto askable =
       static_cast<std::uint32_t>(std::ranges::count_if(partitions_, &Partition::may_ask));
-  std::uint32_t wanted = std::min(room, window_.limit() - std::min(window_.limit(), claimed_));
+  const std::uint32_t limit = setup_.budget.is_memory_short() ? 1 : window_.limit();
+  std::uint32_t wanted = std::min(room, limit - std::min(limit, claimed_));
   const bool is_paced = count > 1 && now_ms >= paced_from_ms_ && wanted != 0 && askable != 0;
   if (is_paced) {
     wanted = claimed_ == 0 || now_ms >= next_ask_ms_ ? 1 : 0;
@@ -106,7 +109,8 @@ std::uint64_t StreamFeed::Pull(std::uint32_t& room, std::uint64_t now_ms) {
   return is_paced && askable != 0 ? next_ask_ms_ : streams::kNever;
 }
 
-void StreamFeed::PullPages() {
+std::uint64_t StreamFeed::PullPages(bool has_room, std::uint64_t now_ms) {
+  std::uint64_t due_ms = streams::kNever;
   const auto count = static_cast<std::uint32_t>(partitions_.size());
   auto pages =
       static_cast<std::size_t>(std::ranges::count_if(partitions_, [](const Partition& each) {
@@ -117,12 +121,24 @@ void StreamFeed::PullPages() {
     Partition& partition = partitions_[number];
     if (partition.rest.empty()) partition.page.reset();
     if (partition.asked != 0 || !partition.rest.empty()) continue;
+    if (partition.may_have_jobs && pages >= kReaderPagesMax) continue;
+    if (partition.next_bytes != 0) {
+      const auto has_claim = [](const Partition& each) { return bool{each.record_claim}; };
+      if (!has_room || !with_records_.empty() || std::ranges::any_of(partitions_, has_claim))
+        continue;
+      partition.record_claim = setup_.budget.ReserveRecord(partition.next_bytes, now_ms);
+      if (!partition.record_claim) {
+        due_ms = now_ms + kReserveRecordMs;
+        continue;
+      }
+    }
     if (partition.may_have_jobs) {
-      if (pages++ >= kReaderPagesMax) continue;
+      ++pages;
       last_asked_ = number;
     }
     AskForPage(number);
   }
+  return due_ms;
 }
 
 void StreamFeed::AskForPage(std::uint32_t number) {
@@ -131,9 +147,15 @@ void StreamFeed::AskForPage(std::uint32_t number) {
       .key = {id_, number},
       .filter = filter_,
       .records_max = partition.may_have_jobs ? UINT32_MAX : 0,
-      .bytes_max = kReaderPageBytes,
+      .bytes_max = setup_.budget.GetPageBytes(),
       .waits = !partition.may_have_jobs || partitions_.size() <= kReaderPagesMax};
   partition.cursor.Aim(read, has_format_13());
+  if (has_format_13()) read.record_bytes_max = setup_.budget.GetRecordBytes();
+  if (partition.next_bytes != 0) {
+    // It must not wait with its claim if the record has been trimmed meanwhile.
+    read.waits = false;
+    read.record_bytes_max = partition.next_bytes;
+  }
   partition.asked = 1;
   Call(number, std::move(read));
 }

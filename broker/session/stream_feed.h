@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/session/job_window.h"
+#include "broker/session/page_budget.h"
 #include "broker/session/store.h"
 #include "broker/session/stream_cursor.h"
 #include "broker/streams/calls.h"
@@ -23,6 +24,7 @@ class StreamFeed {
  public:
   struct Setup {
     Store& store;
+    PageBudget& budget;
     net::ConnectionHandle connection;
     std::uint32_t number;  // of the feed, on its connection
     std::uint32_t shards;
@@ -48,9 +50,10 @@ class StreamFeed {
   void TakeReply(const std::shared_ptr<const streams::Reply>& reply, std::uint64_t now_ms);
   // False if it has no record.
   [[nodiscard]] bool Next(Item& item);
-  // Asks for further pages, and reports the outcomes. A member takes its jobs off `room`.
+  // Asks for further pages, and reports the outcomes. A member takes its jobs off `room`, and a
+  // reader asks for a large record only if the client `has_room` for it.
   // Returns when to call it again, or streams::kNever.
-  [[nodiscard]] std::uint64_t Pull(std::uint32_t& room, std::uint64_t now_ms);
+  [[nodiscard]] std::uint64_t Pull(std::uint32_t& room, bool has_room, std::uint64_t now_ms);
   // Reports the outcomes, and cancels its calls.
   void Close();
 
@@ -86,7 +89,9 @@ class StreamFeed {
     std::span<const std::uint8_t> rest = {};  // of the page
     std::uint32_t asked = 0;                  // not 0 while a reply is awaited
     // Of a reader.
-    StreamCursor cursor = {};  // after the page
+    StreamCursor cursor = {};      // after the page
+    std::uint32_t next_bytes = 0;  // not 0: the next record is too large for a page
+    PageBudget::Claim record_claim = {};
     // Of a member.
     std::size_t taken = 0;      // of the page
     bool may_have_jobs = true;  // for a reader: it asks for a page, and not only for a wakeup
@@ -97,7 +102,7 @@ class StreamFeed {
   };
 
   [[nodiscard]] bool has_format_13() const { return setup_.store.GetCatalog()->has_format_13(); }
-  void PullPages();
+  [[nodiscard]] std::uint64_t PullPages(bool has_room, std::uint64_t now_ms);
   void AskForPage(std::uint32_t number);
   void AskForJobs(std::uint32_t number, std::uint32_t room);
   void Call(std::uint32_t partition, decltype(streams::Call::body) body);
@@ -112,6 +117,7 @@ class StreamFeed {
   std::deque<std::uint32_t> with_records_;  // partitions, in the order of their replies
   std::uint32_t last_asked_ = 0;
   std::uint64_t lost_ = 0;
+  PageBudget::Claim pages_claim_;
   std::uint32_t claimed_ = 0;
   JobWindow window_;
   std::uint64_t received_ms_ = 0;

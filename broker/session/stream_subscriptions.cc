@@ -66,8 +66,8 @@ void StreamSubscriptions::Update(StreamSubscription& subscription, std::string_v
     if (position.partitions.empty()) {
       position = streams::DecodePosition(subscription.position, *target.stream);
     }
-    StreamFeed feed({sessions.store(), client_.handle(), ++last_number_, catalog->shards(),
-                     std::string(client_.client_id()), packet_count_},
+    StreamFeed feed({sessions.store(), sessions.page_budget(), client_.handle(), ++last_number_,
+                     catalog->shards(), std::string(client_.client_id()), packet_count_},
                     target, position, now_us);
     active = feeds_.emplace_hint(
         feeds_.end(), last_number_,

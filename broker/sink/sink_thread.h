@@ -31,6 +31,7 @@ class SinkThread {
   void Skip();
 
   [[nodiscard]] const config::Sink& settings() const { return settings_; }
+  void SetBufferBytes(std::size_t bytes) { shared_.buffer_bytes = bytes; }
   [[nodiscard]] const WriterShared& counters() const { return shared_; }
   // As of the last step, so a partition that is paused has no batch in flight.
   [[nodiscard]] std::vector<PartitionState> ListStates() const;

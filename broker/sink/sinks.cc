@@ -14,7 +14,8 @@ constexpr std::uint64_t kCallIdsPerThread = std::uint64_t{1} << 44U;
 
 }  // namespace
 
-Sinks::Sinks(replica::ShardLoops& store) : store_(store), led_(store.shards()) {
+Sinks::Sinks(replica::ShardLoops& store, std::uint64_t buffer_bytes)
+    : store_(store), buffer_bytes_(buffer_bytes), led_(store.shards()) {
   store.first().loop().AddTurnHook(*this);
   store.first().store().node().on_sink_reply =
       [this](const std::shared_ptr<const streams::Reply>& reply) {
@@ -47,6 +48,11 @@ void Sinks::Configure(std::span<const config::Sink> sinks) {
     threads[last_first_id_] = std::make_shared<SinkThread>(settings, call, last_first_id_);
   }
   if (threads == configured_) return;
+  for (const auto& [first_id, thread] : threads) {
+    // A sink holds up to twice its buffer.
+    thread->SetBufferBytes(
+        std::min<std::uint64_t>(buffer_bytes_ / 2 / threads.size(), WriterShared::kBufferBytesMax));
+  }
   store_.first().loop().PostCall([this, threads] {
     served_ = threads;
     catalog_.reset();

@@ -23,7 +23,8 @@ namespace tern::sink {
 
 class Sinks final : private net::TurnHook {
  public:
-  explicit Sinks(replica::ShardLoops& store);
+  // The sinks divide `buffer_bytes` among them.
+  Sinks(replica::ShardLoops& store, std::uint64_t buffer_bytes);
 
   // Restarts the sinks that have changed, and waits for their old threads. Called with none before
   // the store stops. One thread at a time, and no loop.
@@ -37,6 +38,7 @@ class Sinks final : private net::TurnHook {
   bool OnTurn(std::uint64_t now_ms) override;
 
   replica::ShardLoops& store_;
+  const std::uint64_t buffer_bytes_;
   std::uint64_t last_first_id_ = 0;
   mutable std::mutex mutex_;
   Threads configured_;  // changed under the mutex

@@ -35,9 +35,11 @@ struct PartitionState {
 // What other threads may use.
 struct WriterShared {
   static constexpr std::uint32_t kNoShard = UINT32_MAX;
+  static constexpr std::size_t kBufferBytesMax = std::size_t{16} << 20U;
 
-  std::atomic<bool> cancelled = false;                 // the target's flag
-  std::atomic<std::uint32_t> active_shard = kNoShard;  // whose batch is in flight
+  std::atomic<bool> cancelled = false;                      // the target's flag
+  std::atomic<std::uint32_t> active_shard = kNoShard;       // whose batch is in flight
+  std::atomic<std::size_t> buffer_bytes = kBufferBytesMax;  // for all its partitions on this node
   Counter written;
   Histogram batch_seconds;
 };
@@ -86,8 +88,11 @@ class Writer {
     std::uint64_t unlogged_records = 0;
     std::deque<Pending> pending = {};
     std::size_t pending_bytes = 0;  // of their pages
-    std::size_t suspects = 0;       // Among so many first records, one is probably rejected.
+    std::uint32_t next_bytes =
+        0;                     // not 0: the next record exceeds the partition's part of the buffer
+    std::size_t suspects = 0;  // Among so many first records, one is probably rejected.
     std::uint64_t skipped_offset = streams::kNever;
+    bool has_format_13 = false;
     bool has_cursor = false;
     bool has_write_failed = false;  // The last failure was not one to connect.
     std::uint32_t failures = 0;     // in a row
@@ -105,6 +110,8 @@ class Writer {
   void Cancel(const Partition& partition, std::uint64_t& id);
   void CancelAll(Partition& partition);
   void MakeCalls(Partition& partition);
+  [[nodiscard]] std::size_t GetPartBytes() const;
+  [[nodiscard]] bool HasRoomForLargeRecord(const Partition& partition) const;
   void TakePage(Partition& partition, const streams::Reply& reply);
   void ReadFrom(Partition& partition, std::uint64_t offset);
   static void PopRecords(Partition& partition, std::size_t count);

@@ -9,9 +9,8 @@
 namespace tern::sink {
 namespace {
 
-// Of all partitions of a sink on this node. Each may exceed its part by a page.
-constexpr std::size_t kSinkBufferBytes = std::size_t{16} << 20U;
-constexpr std::size_t kSinkPageBytes = std::size_t{512} << 10U;
+constexpr std::size_t kSinkPartBytesMin = 4096;
+constexpr std::uint32_t kSinkPageBytes = 512U << 10U;
 
 // Otherwise the records of the old stream or filter would go to the new target.
 bool IsInEffect(const streams::Catalog& catalog, const streams::Queue& definition,
@@ -89,20 +88,39 @@ void Writer::MakeCalls(Partition& partition) {
                                     .from = {partition.position.rewound_offset},
                                     .records_max = 0});
   }
+  if (partition.next_bytes != 0 && !HasRoomForLargeRecord(partition)) return;
+  const auto part = static_cast<std::uint32_t>(GetPartBytes());
   // Without the filter, because the position has to pass the other records too.
-  const std::size_t bytes = std::min(kSinkPageBytes, kSinkBufferBytes / partitions_.size());
   Call(partition, partition.read_call,
        streams::call::Read{.key = {definition_.stream, key.partition},
                            .from = {partition.read_offset},
-                           .bytes_max = static_cast<std::uint32_t>(bytes),
+                           .bytes_max = std::min(kSinkPageBytes, part),
                            .waits = true,
-                           .includes_hidden = true});
+                           .includes_hidden = true,
+                           .record_bytes_max = partition.has_format_13
+                                                   ? std::max(part, partition.next_bytes)
+                                                   : UINT32_MAX});
+}
+
+// Each partition may exceed its part by a page.
+std::size_t Writer::GetPartBytes() const {
+  return std::max(environment_.shared.buffer_bytes.load() / partitions_.size(), kSinkPartBytesMin);
+}
+
+// Records that exceed a part share a second buffer, and one of them always fits.
+bool Writer::HasRoomForLargeRecord(const Partition& partition) const {
+  std::size_t bytes = 0;
+  for (const auto& [number, each] : partitions_) {
+    bytes += each.pending_bytes - std::min(each.pending_bytes, 2 * GetPartBytes());
+    if (each.read_call != 0) bytes += each.next_bytes;
+  }
+  return bytes == 0 || bytes + partition.next_bytes <= environment_.shared.buffer_bytes;
 }
 
 bool Writer::IsBufferFull(const Partition& partition) const {
   return partition.pending.size() / 2 >= settings().batch_messages ||
          partition.pending_bytes / 2 >= settings().batch_bytes ||
-         partition.pending_bytes >= kSinkBufferBytes / partitions_.size();
+         partition.pending_bytes >= GetPartBytes();
 }
 
 void Writer::TakeReply(const std::shared_ptr<const streams::Reply>& reply) {
@@ -130,6 +148,8 @@ void Writer::TakeReply(const std::shared_ptr<const streams::Reply>& reply) {
 }
 
 void Writer::TakePage(Partition& partition, const streams::Reply& reply) {
+  partition.has_format_13 = reply.age_clock_ms != 0;
+  partition.next_bytes = reply.next_bytes;
   if (!partition.rewound_us) {
     partition.rewound_us = reply.next.time_us;
     return;

@@ -34,7 +34,7 @@ auto ListFields(Is<ListReaders> auto& v) { return std::tie(v.stream, v.from_sess
 template <typename Body>
   requires(!Is<Body, Read> && !Is<Body, Retry>)
 auto ListExtension(Body& /*v*/) { return std::tie(); }
-auto ListExtension(Is<Read> auto& v) { return std::tie(v.is_by_time); }
+auto ListExtension(Is<Read> auto& v) { return std::tie(v.is_by_time, v.record_bytes_max); }
 auto ListExtension(Is<Retry> auto& v) {
   return std::tie(v.from_offset, v.filter, v.reason, v.deletes);
 }
@@ -116,7 +116,7 @@ void WriteReply(FieldWriter& out, const Reply& reply) {
             static_cast<std::uint8_t>(flags), reply.count, reply.jobs, reply.flagged,
             reply.partitions, reply.queues);
   if (!is_extended) return;
-  PutFields(out, reply.age_clock_ms, reply.expired, reply.readers);
+  PutFields(out, reply.age_clock_ms, reply.next_bytes, reply.expired, reply.readers);
   for (const PartitionStatus& partition : reply.partitions) PutExtension(out, partition);
 }
 
@@ -128,7 +128,7 @@ Reply ReadReply(FieldReader& in) {
   reply.is_wakeup = (flags & 1U) != 0;
   in.Demand((flags & ~kExtensionBit) <= 1);
   if ((flags & kExtensionBit) == 0) return reply;
-  GetFields(in, reply.age_clock_ms, reply.expired, reply.readers);
+  GetFields(in, reply.age_clock_ms, reply.next_bytes, reply.expired, reply.readers);
   in.Demand(reply.age_clock_ms != 0);
   for (PartitionStatus& partition : reply.partitions) GetExtension(in, partition);
   return reply;

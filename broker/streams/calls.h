@@ -59,6 +59,9 @@ struct Read {
   bool includes_hidden = false;
   // Format 13: `from.time_us` is a time and not a sequence number; older records do not match.
   bool is_by_time = false;
+  // Format 13: the page ends before a larger record. If it is empty then, `next_bytes` is that
+  // size.
+  std::uint32_t record_bytes_max = UINT32_MAX;
 };
 
 // From a queue's member, which uses one call ID for a partition until it cancels that. A call with
@@ -259,6 +262,7 @@ struct Reply {
   std::vector<QueueStatus> queues = {};
   // The rest exists since format 13, where the first is never 0.
   std::uint64_t age_clock_ms = 0;  // the present Position::shard_ms
+  std::uint32_t next_bytes = 0;
   std::uint64_t expired = 0;
   std::vector<ReaderStatus> readers = {};
 };

@@ -11,7 +11,7 @@ import sys
 import unittest
 
 from mqttjs_test import HERE, installed_modules
-from harness import BrokerTest, Program, main, needs, run, ternmq_only, wait_for
+from harness import BrokerTest, OwnBrokerTest, Program, main, needs, run, ternmq_only, wait_for
 from raw_client import RawClient
 from support.admin_port import ask
 
@@ -255,6 +255,28 @@ class SlowWorkers(WorkersTest):
 
     def test_jobs_of_10_seconds(self):
         self.check_each_job_runs_once(30, 10)
+
+
+@ternmq_only
+class ReaderMemory(OwnBrokerTest):
+    def test_slow_readers_stay_within_the_budget_G9(self):
+        broker = self.start({"node.memory": "96MiB", "node.threads": 2, "cluster.shards": 4})
+        source = self.enterContext(RawClient(broker.port))
+        for name, count, size in (("small", 400, 4000), ("large", 4, 2 << 20)):
+            stream = {"name": name, "filters": [f"{name}/#"], "partitions": 4, "max_bytes": "64MiB"}
+            self.assertEqual(ask(broker, "POST", "/streams", stream)[0], 200)
+            for number in range(count):
+                source.publish_acked(f"{name}/{number}", bytes(size))
+            readers = [self.enterContext(RawClient(broker.port, receive_buffer=4096)) for _ in range(150)]
+            for reader in readers:
+                reader.subscribe(f"$stream/{name}@earliest", qos=1)
+            self.assertEqual(len(readers[0].expect_publish().payload), size)
+            for reader in readers:
+                reader.close()
+            last = self.enterContext(RawClient(broker.port, deadline_s=30))
+            last.subscribe(f"$stream/{name}@earliest")
+            self.assertEqual(len({last.expect_publish().topic for _ in range(count)}), count)
+        self.assertLess(broker.peak_rss_bytes(), 112 << 20)
 
 
 if __name__ == "__main__":

@@ -88,6 +88,25 @@ TEST_F(StreamReader, HoldsOnlyFourPagesOfManyPartitions) {
   EXPECT_THAT(Drain(stalled), UnorderedElementsAreArray(live));
 }
 
+TEST_F(StreamReader, ALargeRecordWaitsForMemoryAndKeepsItsPlace) {
+  Define();
+  Publish("s/a", "before");
+  Publish("s/b", std::string(100'000, 'x'));
+  Publish("s/a", "after");
+  Peer& reader = Connect("r");
+  Peer& filtered = Connect("filtered");
+  pressure.SetReclaimBytes(1U << 20U);
+  pressure.Set(admission::Pressure::kHigh);
+  reader.Subscribe("$stream/s@earliest", mqtt::QoS::k1);
+  filtered.Subscribe("$stream/s@earliest/s/a", mqtt::QoS::k1);
+  Pass(500);
+  EXPECT_THAT(Drain(reader), ElementsAre("before"));
+  EXPECT_THAT(Drain(filtered), ElementsAre("before", "after"));
+  pressure.Set(admission::Pressure::kNone);
+  Pass(500);
+  EXPECT_THAT(Drain(reader), ElementsAre(SizeIs(100'000), "after"));
+}
+
 TEST_F(StreamReader, KeepsWillsQos2AndLargeMessagesOnce) {
   Define(4);
   Peer& ordinary = Join("ordinary", "s/#", 100, /*durable=*/true);

@@ -139,7 +139,12 @@ class StreamRig : public testing::Test {
 
   static inline std::int64_t wall_offset_us = 0;
   std::uint64_t calls = 0;
-  Rig rig{{.settings = {}, .reactors = 2, .workers = 2, .read_wall_us = &ReadWallUs}};
+  admission::PressureGauge pressure;
+  Rig rig{{.settings = {},
+           .reactors = 2,
+           .pressure = &pressure,
+           .workers = 2,
+           .read_wall_us = &ReadWallUs}};
   Peer& source = rig.Connect("source");
   streams::Definitions defined;
   std::uint32_t packet_size_max = mqtt::kMaxPacketSize;

@@ -94,6 +94,11 @@ struct MergeInput {
   // Returns the offset from which nothing has been merged.
   std::uint64_t Advance() {
     has_head = streams::TakeRecord(rest, head);
+    if (!has_head && !reply->records.bytes().empty()) {
+      // Frees the page.
+      reply = std::make_shared<const streams::Reply>(streams::Reply{
+          .next = reply->next, .has_more = reply->has_more, .age_clock_ms = reply->age_clock_ms});
+    }
     return has_head ? head.position.offset : reply->next.offset;
   }
 
@@ -132,15 +137,21 @@ struct MergeInput {
 
 // Fetches for all partitions that have run out of records. False on a timeout.
 bool RefillMergeInputs(NodeCalls& node, const streams::Stream& stream, streams::call::Read read,
-                       MergeCursor& cursor, std::vector<MergeInput>& inputs) {
+                       MergeCursor& cursor, std::vector<MergeInput>& inputs,
+                       const MergeInput& oldest) {
   std::vector<streams::Call> calls;
   std::vector<std::uint32_t> partitions;
   for (std::uint32_t partition = 0; partition < stream.partitions; ++partition) {
+    const StreamReply& last = inputs[partition].reply;
+    if (last != nullptr && last->next_bytes != 0 && &inputs[partition] != &oldest) continue;
     if (inputs[partition].has_head || inputs[partition].GetTimeBound() >= cursor.to_us) continue;
     read.key = {stream.id, partition};
     read.from = {.offset = cursor.offsets[partition],
                  .time_us = cursor.is_by_time[partition] ? cursor.from_us : 0};
     read.is_by_time = HasFormat13(node);
+    // A large record is fetched only when it is the oldest.
+    const bool is_oldest = &inputs[partition] == &oldest && oldest.reply != nullptr;
+    read.record_bytes_max = HasFormat13(node) && !is_oldest ? read.bytes_max : UINT32_MAX;
     calls.push_back({0, stream.ShardOf(partition, node.store().shards()), read});
     partitions.push_back(partition);
   }
@@ -189,7 +200,7 @@ Outcome ReadMergedPage(NodeCalls& node, const std::shared_ptr<const streams::Cat
       break;
     }
     if (!oldest->has_head) {
-      if (!RefillMergeInputs(node, stream, read, cursor, inputs)) return TooSlow();
+      if (!RefillMergeInputs(node, stream, read, cursor, inputs, *oldest)) return TooSlow();
       continue;
     }
     const auto partition = static_cast<std::uint32_t>(oldest - inputs.begin());

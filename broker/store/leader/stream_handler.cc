@@ -150,7 +150,8 @@ void StreamHandler::ContinueRead(CallKey call) {
                     {.records = SharedBytes::Copy(scan.records()),
                      .next = next,
                      .has_more = next.offset < std::min(end, read.before_offset),
-                     .count = open->trimmed});
+                     .count = open->trimmed,
+                     .next_bytes = scan.next_bytes()});
     reads_.erase(call);
   };
   pager_.Read(found->second->read, take_page);

@@ -94,7 +94,7 @@ class StreamHandler {
   StreamAppender& appender_;
   const SessionGate& gate_;
   const ShardClock& clock_;
-  StreamPager pager_{context_};
+  StreamPager pager_{context_, appender_};
   StreamTrimmer trimmer_{context_, proposals_, appender_, pager_};
   std::shared_ptr<const streams::Catalog> catalog_;  // that `queues_` follows
   std::map<streams::PartitionKey, WorkQueue> queues_;

@@ -76,8 +76,8 @@ void StreamHandler::Serve(CallKey call, const streams::call::Retry& retry) {
               [this, call, retry, read](const StreamScan& needed) {
                 const StreamLog& log = GetLog(needed.key());
                 const std::uint64_t used = log.end().bytes - needed.next().bytes + log.kept_bytes();
-                pager_.Read(read,
-                            std::bind_front(&StreamHandler::RetryPage, this, call, retry, used));
+                pager_.ReadToCopy(
+                    read, std::bind_front(&StreamHandler::RetryPage, this, call, retry, used));
               });
 }
 

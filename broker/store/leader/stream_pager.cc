@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/store/leader/stream_appender.h"
 #include "storage/base/damage.h"
 
 namespace tern::replica {
@@ -52,12 +53,35 @@ void StreamPager::Read(streams::call::Read read, Done done, std::vector<std::uin
   runnable_.emplace_back(scan, std::move(done));
 }
 
+void StreamPager::ReadToCopy(streams::call::Read read, Done done,
+                             std::vector<std::uint64_t> offsets) {
+  copies_.push_back({std::move(read), std::move(done), std::move(offsets)});
+  if (copies_.size() == 1) BeginCopy();
+}
+
+void StreamPager::BeginCopy() {
+  const auto copy = [this](const StreamScan& scan) {
+    copies_.front().done(scan);
+    appender_.Await([this] {
+      copies_.pop_front();
+      if (!copies_.empty()) BeginCopy();
+    });
+  };
+  Read(std::move(copies_.front().read), copy, std::move(copies_.front().offsets));
+}
+
 void StreamPager::Run(std::int64_t& budget) {
-  while (!runnable_.empty() && budget > 0) {
-    auto [scan, done] = std::move(runnable_.front());
-    runnable_.pop_front();
+  while (is_busy() && budget > 0) {
+    Scans& scans = runnable_.empty() ? awaiting_tables_ : runnable_;
+    auto [scan, done] = std::move(scans.front());
+    scans.pop_front();
     const StreamLog& log = context_.state->streams().GetLog(scan->key());
     if (const std::uint64_t stored_end = log.Scan(*scan); stored_end != 0) {
+      if (in_tables_.size() >= kStoredScansMax ||
+          (&scans == &runnable_ && !awaiting_tables_.empty())) {
+        awaiting_tables_.emplace_back(std::move(scan), std::move(done));
+        continue;
+      }
       context_.output.page_reads.push_back({.session = {}, .last = stored_end - 1, .stream = scan});
       in_tables_.emplace(std::move(scan), StoredScan{std::move(done), log.first().offset});
       continue;
@@ -80,11 +104,13 @@ void StreamPager::TakePage(const Status& status, const std::shared_ptr<StreamSca
     ExitOnError(ExitCode::kFailure, "cannot read a stream; exiting", status);
   }
   context_.store_counters.pages.Add();
-  runnable_.emplace_back(scan, std::move(waiting.mapped().done));
+  runnable_.emplace_front(scan, std::move(waiting.mapped().done));
 }
 
 void StreamPager::Clear() {
+  copies_.clear();
   runnable_.clear();
+  awaiting_tables_.clear();
   in_tables_.clear();
 }
 

@@ -37,30 +37,53 @@ struct CallKey {
 // Sets the reply's ID and clocks.
 void SendStreamReply(LeaderContext& context, CallKey call, streams::Reply reply = {});
 
+class StreamAppender;
+
 class StreamPager {
  public:
   using Done = std::function<void(const StreamScan& scan)>;
 
-  explicit StreamPager(LeaderContext& context) : context_(context) {}
+  StreamPager(LeaderContext& context, StreamAppender& appender)
+      : context_(context), appender_(appender) {}
 
   // Calls `done` from a later Run(), when the scan has reached a limit or the partition's end.
   void Read(streams::call::Read read, Done done, std::vector<std::uint64_t> offsets = {});
+  // The same for records that `done` appends again. Those of one such read are applied before the
+  // next one begins, so that a shard copies one page at a time.
+  void ReadToCopy(streams::call::Read read, Done done, std::vector<std::uint64_t> offsets = {});
   // Takes the bytes that it scans off `budget`.
   void Run(std::int64_t& budget);
   void TakePage(const Status& status, const std::shared_ptr<StreamScan>& scan);
   // No `done` is called any more.
   void Clear();
 
-  [[nodiscard]] bool is_busy() const { return !runnable_.empty(); }
+  [[nodiscard]] bool is_busy() const {
+    return !runnable_.empty() || (!awaiting_tables_.empty() && in_tables_.size() < kStoredScansMax);
+  }
 
  private:
+  // Each may bring a large record into memory.
+  static constexpr std::size_t kStoredScansMax = 4;
+
   struct StoredScan {
     Done done;
     std::uint64_t first_offset;  // of the partition, when it left for the I/O pool
   };
 
+  struct Copy {
+    streams::call::Read read;
+    Done done;
+    std::vector<std::uint64_t> offsets;
+  };
+  using Scans = std::deque<std::pair<std::shared_ptr<StreamScan>, Done>>;
+
+  void BeginCopy();
+
   LeaderContext& context_;
-  std::deque<std::pair<std::shared_ptr<StreamScan>, Done>> runnable_;
+  StreamAppender& appender_;
+  std::deque<Copy> copies_;  // The first is in progress.
+  Scans runnable_;
+  Scans awaiting_tables_;
   std::map<std::shared_ptr<StreamScan>, StoredScan> in_tables_;
 };
 

@@ -204,7 +204,7 @@ void StreamTrimmer::KeepJobs(streams::PartitionKey key, const streams::Position&
     }
     appender_.Await(end_trim);
   };
-  pager_.Read({.key = key, .includes_hidden = true}, keep, std::move(offsets));
+  pager_.ReadToCopy({.key = key, .includes_hidden = true}, keep, std::move(offsets));
 }
 
 std::function<void()> StreamTrimmer::BeginTrim(streams::PartitionKey key) {

@@ -285,8 +285,9 @@ void WorkQueue::ProposeDeadLetters() {
     }));
   };
   progress_.burying = Step::kReading;
-  pager_.Read({.key = log_key(), .includes_hidden = true}, Guard(progress_.alive, move_records),
-              ListPageOfOffsets(progress_.buried.begin(), progress_.buried.end()));
+  pager_.ReadToCopy({.key = log_key(), .includes_hidden = true},
+                    Guard(progress_.alive, move_records),
+                    ListPageOfOffsets(progress_.buried.begin(), progress_.buried.end()));
 }
 
 streams::QueueStatus WorkQueue::Describe() const {

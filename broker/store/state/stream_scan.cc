@@ -65,6 +65,10 @@ bool StreamScan::AddBlock(std::span<const std::uint8_t> block) {
           record.position.offset >= read_.before_offset ||
           (count_ == read_.records_max && (read_.waits ? Wants(record) : IsInTime(record))) ||
           records_.size() >= read_.bytes_max || scanned_bytes_ >= kScannedBytesMax;
+      if (!is_done_ && record.encoded.size() > read_.record_bytes_max && Wants(record)) {
+        is_done_ = true;
+        if (records_.empty()) next_bytes_ = static_cast<std::uint32_t>(record.encoded.size());
+      }
       if (is_done_) break;
       scanned_bytes_ += record.encoded.size();
       if (Wants(record)) {

@@ -53,6 +53,8 @@ class StreamScan {
   [[nodiscard]] bool is_done() const { return is_done_; }
   // Of the first record that it has not passed.
   [[nodiscard]] const streams::Position& next() const { return next_; }
+  // The size of that record if the page is empty because of it, or 0.
+  [[nodiscard]] std::uint32_t next_bytes() const { return next_bytes_; }
   [[nodiscard]] std::span<const std::uint8_t> records() const { return records_; }
   [[nodiscard]] std::size_t scanned_bytes() const { return scanned_bytes_; }
 
@@ -71,6 +73,7 @@ class StreamScan {
   std::uint64_t trimmed_ = 0;
   std::vector<std::uint8_t> records_;
   std::uint32_t count_ = 0;
+  std::uint32_t next_bytes_ = 0;
   std::size_t scanned_bytes_ = 0;
   bool is_searching_ = false;
   bool is_done_ = false;
