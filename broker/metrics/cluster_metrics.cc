@@ -154,10 +154,17 @@ void AddClusterMetrics(Metrics& metrics, const replica::ClusterEnvironment& node
   metrics.AddCollector([&quorum](Metrics& collected) { quorum.AddMetrics(collected); });
   const life::Controller& controller = store.control().controller();
   const life::PlacementMonitor& placement = controller.placement();
-  metrics.AddGauge("ternmq_under_replicated_shards",
-                   "Shards with a voting replica on a down node, or with fewer voting replicas "
-                   "than the replication factor although the cluster has more nodes.",
-                   {}, placement.under_replicated());
+  metrics.AddGauge(
+      "ternmq_under_replicated_shards",
+      "Shards with a voting replica on a down node, or with fewer voting replicas "
+      "than the replication factor although the cluster has more nodes. A node that "
+      "cannot store snapshots reports at least the number of those replicas.",
+      {}, [&placement, &loops] {
+        std::int64_t stalled = 0;
+        for (const auto& loop : loops.all())
+          stalled += loop->cluster()->transfers().received().stalled.Value();
+        return static_cast<double>(std::max(placement.under_replicated().Value(), stalled));
+      });
   metrics.AddGauge("ternmq_replication_factor", "Replicas per shard that the cluster aims for.", {},
                    placement.replication_factor());
   metrics.AddGauge(

@@ -122,6 +122,9 @@ void Receiver::Turn(std::uint64_t now_ms) {
     one = Advance(one->second) ? std::next(one) : transfers_.erase(one);
   }
   counters_.under_way.Set(static_cast<std::int64_t>(transfers_.size()));
+  std::erase_if(stalled_until_ms_,
+                [this](const auto& one) { return now_ms_ >= one.second && !Has(one.first); });
+  counters_.stalled.Set(static_cast<std::int64_t>(stalled_until_ms_.size()));
 }
 
 bool Receiver::Advance(Transfer& transfer) {
@@ -132,12 +135,16 @@ bool Receiver::Advance(Transfer& transfer) {
         "discarded an incoming snapshot",
         {{"group", transfer.group.raw()}, {"node", transfer.node}, {"error", status->sentence()}});
     counters_.unstored.Add();
+    // A leader that offers no snapshot for this long no longer needs this replica.
+    constexpr std::uint64_t kStalledMs = 30'000;
+    stalled_until_ms_[transfer.group] = now_ms_ + kStalledMs;
     Refuse(transfer);
     return Discard(transfer);
   }
   if (status && transfer.rows->import->Whole() && !HandOver(transfer)) return Discard(transfer);
   if (transfer.whole && !host_.Installing(transfer.group)) {
     Say(transfer.node, FrameType::kTaken, transfer.group, transfer.id);
+    stalled_until_ms_.erase(transfer.group);
     transfer.over = true;
     return Discard(transfer);
   }

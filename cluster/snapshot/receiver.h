@@ -33,6 +33,7 @@ namespace tern::snapshot {
 
 struct ReceiverCounters {
   Gauge under_way;
+  Gauge stalled;     // groups whose last snapshot the tables did not take
   Counter taken;     // whole states handed to the host
   Counter refused;   // offers, and transfers that ended before they were whole
   Counter unstored;  // those of them that the tables did not take
@@ -108,6 +109,7 @@ class Receiver {
   ReceiverCounters counters_;
   std::uint64_t now_ms_ = 0;
   std::map<raft::GroupId, Transfer> transfers_;
+  std::map<raft::GroupId, std::uint64_t> stalled_until_ms_;
 };
 
 }  // namespace tern::snapshot

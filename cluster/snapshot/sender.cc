@@ -153,12 +153,23 @@ void Sender::Hear(const std::string& node, const Frame& frame) {
   if (transfer.stage == Stage::kPausing) return;
   if (frame.type == FrameType::kTaking) Report(transfer, raft::SnapshotReport::kProgress);
   if (frame.type == FrameType::kRefused) {
-    host_.HastenCheckpoint();  // The next snapshot may fit, if data has been deleted meanwhile.
+    MaybeHastenCheckpoint();
     Pause(transfer);
   }
   if (frame.type != FrameType::kTaken) return;
   Report(transfer, raft::SnapshotReport::kDelivered);
   transfers_.erase(found);
+  checkpoint_backoff_ms_ = 0;
+}
+
+// A newer snapshot may fit, if data has been deleted meanwhile. A checkpoint writes all groups of
+// the host, so they share one backoff.
+void Sender::MaybeHastenCheckpoint() {
+  if (now_ms_ < hastened_ms_ + checkpoint_backoff_ms_) return;
+  host_.HastenCheckpoint();
+  hastened_ms_ = now_ms_;
+  checkpoint_backoff_ms_ = std::min(2 * std::max(checkpoint_backoff_ms_, options_.retry_ms),
+                                    options_.checkpoint_backoff_max_ms);
 }
 
 void Sender::LaneDown(const std::string& node) {

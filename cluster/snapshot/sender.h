@@ -43,6 +43,7 @@ class Sender {
     std::size_t frame_bytes = 256 * 1024;
     std::size_t pieces_kept = 32;  // the lane's queue and its window
     std::uint64_t retry_ms = 500;
+    std::uint64_t checkpoint_backoff_max_ms = 16'000;
   };
 
   Sender(peer::Channel& channel, group::Host& host, const Options& options,
@@ -90,6 +91,7 @@ class Sender {
   void Rewind(Transfer& transfer);
   // True when nothing is left to be sent again.
   [[nodiscard]] bool Repeat(Transfer& transfer);
+  void MaybeHastenCheckpoint();
   void Pause(Transfer& transfer);
   void Withdraw(const Transfer& transfer);
   void Report(const Transfer& transfer, raft::SnapshotReport report);
@@ -100,6 +102,8 @@ class Sender {
   const std::function<void()> wake_;
   SenderCounters counters_;
   std::uint64_t now_ms_ = 0;
+  std::uint64_t checkpoint_backoff_ms_ = 0;  // 0: no refusal since a snapshot was last taken
+  std::uint64_t hastened_ms_ = 0;
   TransferId last_;
   std::size_t under_way_ = 0;  // in this turn
   // In the order in which they were wanted; at most one for each member of a group that leads.

@@ -284,6 +284,7 @@ class FreeingSpaceTest(OwnBrokerTest):
         readers = self.return_after_writes(shards=1)
         wait_for(lambda: "discarded an incoming snapshot" in self.nodes[2].log(), "the snapshot to fail", 60, 0.2)
         await_problems(self.nodes[0], {("under_replicated", self.nodes[2].settings["node.name"])})
+        self.assertGreater(self.nodes[2].metric("ternmq_under_replicated_shards"), 0)
         drain = run_ternctl(self.nodes[0], "cluster", "drain", self.nodes[1].settings["node.name"])
         self.assertEqual(drain.returncode, 1)
         self.assertIn("is catching up", drain.stderr)

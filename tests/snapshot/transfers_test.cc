@@ -417,6 +417,7 @@ TEST_F(SnapshotTransfers, AFollowerWithoutRoomTakesItWhenThereIsSome) {
   absent.Start(cluster_->Founders());
   absent.SetRoom(false);
   ASSERT_TRUE(cluster_->Until([&] { return absent.transfers().received().refused.Value() > 2; }));
+  EXPECT_EQ(absent.transfers().received().stalled.Value(), 1);
   absent.SetRoom(true);
   // All of it is there, and then there is no room to put it in its place.
   absent.SetIoGate([&] { return !absent.host().Installing(GroupId(1)); });
@@ -428,6 +429,40 @@ TEST_F(SnapshotTransfers, AFollowerWithoutRoomTakesItWhenThereIsSome) {
   absent.SetRoom(true);
   EXPECT_TRUE(cluster_->Agree(1));
   EXPECT_EQ(absent.host().installed().Value(), 1u);
+}
+
+TEST_F(SnapshotTransfers, RefusalsRenewTheSnapshotWithABackoff) {
+  ClusterOptions options = Options();
+  options.host.checkpoints.interval_ms = 0;
+  options.sender.checkpoint_backoff_max_ms = 320;
+  Begin(options);
+  Change(1, 0, 10);
+  Node& leader = *cluster_->Leader(1);
+  Node& absent = cluster_->node(leader.number() % 3 + 1);
+  absent.Crash(MemoryFiles::Survivors::kAll, 1);
+  ASSERT_TRUE(cluster_->CommitMany(1, "large", 0, 20, 1000));
+  leader.host().HastenCheckpoint();
+  WaitForCompaction(1);
+  absent.Start(cluster_->Founders());
+  absent.SetRoom(false);
+  const ReceiverCounters* const received = &absent.transfers().received();
+
+  // Without new entries there would be nothing to checkpoint.
+  const std::uint64_t before = leader.board(1).checkpoints;
+  for (int i = 0; received->unstored.Value() < 60; ++i) {
+    ASSERT_LT(i, 10'000);
+    ASSERT_TRUE(cluster_->Commit(1, "k=" + std::to_string(i)));
+  }
+  EXPECT_GE(leader.board(1).checkpoints - before, 3U);
+  EXPECT_LE(leader.board(1).checkpoints - before, 20U);
+
+  for (int i = 0; i < 20; ++i) ASSERT_TRUE(cluster_->Commit(1, "large" + std::to_string(i)));
+  cluster_->Pass(2 * options.sender.checkpoint_backoff_max_ms);
+  const std::uint64_t bytes = received->bytes.Value();
+  absent.SetRoom(true);
+  EXPECT_TRUE(cluster_->Agree(1));
+  EXPECT_LT(received->bytes.Value() - bytes, 5000U) << "the deleted rows were sent";
+  EXPECT_TRUE(cluster_->Until([&] { return received->stalled.Value() == 0; }));
 }
 
 TEST_F(SnapshotTransfers, BothSidesCanStopInTheMiddle) {
