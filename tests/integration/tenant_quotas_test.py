@@ -64,10 +64,17 @@ class SingleNodeTest(QuotaCase):
         away = self.join(0, "away", **DURABLE)
         away.subscribe("t", qos=1)
         away.disconnect()
+        for client_id in ("$before", "behind"):
+            with RawClient(self.nodes[0].port, client_id=client_id, **DURABLE) as other:
+                other.subscribe("t", qos=1)
+                other.disconnect()
+        with RawClient(self.nodes[0].port) as other:
+            other.publish_acked("t", b"x", props={"message_expiry_interval": 1})
         publisher = self.join(0)
         publisher.publish_acked("t", b"x" * 10_000, props={"message_expiry_interval": 4})
         self.await_full(1)
         self.await_full(0)
+        self.assertEqual(self.nodes[0].metric("ternmq_messages_dropped_total", reason="expired"), 1, "others were swept too")
         wait_for(lambda: publisher.publish_acked("t", b"x").reason == 0, "an accepted publish")
 
     def test_mqtt_3_clients_are_refused_after_a_restart(self):

@@ -1,38 +1,60 @@
 #include "broker/store/leader/expiry_sweeper.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "broker/store/leader/queue_dispatcher.h"
 #include "broker/store/leader/session_owners.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::replica {
+namespace {
+
+constexpr std::int64_t kWholePassPauseMs = 300'000;
+
+}  // namespace
 
 void ExpirySweeper::BecomeLeader() {
   swept_ms_ = context_.now_ms;
+  wholly_swept_ms_ = context_.now_ms;
   is_entry_pending_ = false;
 }
 
 std::int64_t ExpirySweeper::GetNextDeadline() const {
   constexpr std::int64_t kSlicePauseMs = 10;
-  constexpr std::int64_t kPassPauseMs = 300'000;
   constexpr std::int64_t kFullDiskPassPauseMs = 1000;
   constexpr std::int64_t kFullTenantPassPauseMs = 5000;
   if (context_.state->totals().expiring == 0 || is_entry_pending_) return INT64_MAX;
   if (!client_id_.empty()) return swept_ms_ + kSlicePauseMs;
   if (context_.node.is_disk_full) return swept_ms_ + kFullDiskPassPauseMs;
   const bool has_full_tenant = context_.node.shared.ledger.counters().full.Value() != 0;
-  return swept_ms_ + (has_full_tenant ? kFullTenantPassPauseMs : kPassPauseMs);
+  return has_full_tenant ? swept_ms_ + kFullTenantPassPauseMs
+                         : wholly_swept_ms_ + kWholePassPauseMs;
 }
 
 void ExpirySweeper::MaybeSweep() {
   if (context_.now_ms < GetNextDeadline()) return;
   swept_ms_ = context_.now_ms;
+  if (client_id_.empty()) {
+    is_whole_pass_ =
+        context_.node.is_disk_full || swept_ms_ >= wholly_swept_ms_ + kWholePassPauseMs;
+    if (!is_whole_pass_) client_id_ = tenancy::kPrefix;
+  }
+  if (is_whole_pass_) wholly_swept_ms_ = swept_ms_;
   Slice slice(DivideSlice(kSliceItems, context_.node.map.shards));
   AcknowledgeEntry entry;
   const auto& records = context_.state->sessions().all();
   auto next = records.lower_bound(client_id_);
-  for (; next != records.end() && !slice.spent(); ++next) {
-    if (!next->second->connected() && !SweepQueue(*next->second, slice, entry)) break;
+  while (next != records.end() && !slice.spent()) {
+    if (is_whole_pass_ || context_.node.full_tenants.Contains(next->first)) {
+      if (!next->second->connected() && !SweepQueue(*next->second, slice, entry)) break;
+      ++next;
+    } else if (const auto tenant = tenancy::SplitName(next->first).tenant; !tenant.empty()) {
+      // '0' follows the '/' that ends the prefix of this tenant's client IDs.
+      next = records.lower_bound(std::string(tenancy::kPrefix).append(tenant).append("0"));
+    } else {
+      next = tenancy::HasPrefix(next->first) ? std::next(next) : records.end();
+    }
     sequence_ = 0;
     slice.Spend(1);
   }

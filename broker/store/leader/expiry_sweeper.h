@@ -1,5 +1,6 @@
 // Removes expired messages from the queues of offline sessions, where they would otherwise take
 // disk space until the client returns. Works incrementally, and more often while the disk is full.
+// While tenants are full, extra passes visit only their sessions.
 #pragma once
 
 #include <cstdint>
@@ -38,6 +39,8 @@ class ExpirySweeper {
   std::string client_id_;
   std::uint64_t sequence_ = 0;
   std::int64_t swept_ms_ = 0;
+  std::int64_t wholly_swept_ms_ = 0;
+  bool is_whole_pass_ = true;
   bool is_entry_pending_ = false;
 };
 
