@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "storage/base/damage.h"
+#include "storage/base/log.h"
 #include "storage/home/verify.h"
 #include "storage/journal/segment.h"
 
@@ -87,6 +88,24 @@ Status IsOurs(disk::Files& files, const Options& options, const Identity& identi
   return {};
 }
 
+// Recovery makes a spare of the segment that was prepared ahead.
+Status RemoveSpareSegments(disk::Files& files) {
+  Identity identity;
+  Status status = ReadIdentity(files, identity);
+  journal::DurableEnd known_end;
+  if (status.ok()) {
+    status = journal::EndMark(files, {identity.directory, identity.cluster}, {}).Read(known_end);
+  }
+  journal::Recovery recovery;
+  if (status.ok()) {
+    status = journal::Recover(files, identity.directory, recovery, identity.complete, known_end);
+  }
+  for (const std::uint64_t spare : recovery.spares) {
+    if (status.ok()) status = files.Remove(journal::SpareName(spare));
+  }
+  return status.ok() ? files.SyncFolder(journal::kJournalFolder) : status;
+}
+
 }  // namespace
 
 Id DrawId() {
@@ -117,6 +136,14 @@ Status VerifyIdentity(disk::Files& files, const Options& options) {
 
 Status DataDirectory::Open(disk::Files& files, Options options,
                            std::unique_ptr<DataDirectory>& directory) {
+  Status status = TryOpen(files, options, directory);
+  if (status.kind() != Status::Kind::kFull || !RemoveSpareSegments(files).ok()) return status;
+  log::Warn("the disk is full; deleted the journal's spare segments in order to start");
+  return TryOpen(files, std::move(options), directory);
+}
+
+Status DataDirectory::TryOpen(disk::Files& files, Options options,
+                              std::unique_ptr<DataDirectory>& directory) {
   options.tables.folder = options.folder / kTablesFolder;
   std::unique_ptr<DataDirectory> made(new DataDirectory());
   Identity& identity = made->identity_;

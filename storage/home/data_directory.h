@@ -78,6 +78,8 @@ class DataDirectory {
 
  private:
   DataDirectory() = default;
+  static Status TryOpen(disk::Files& files, Options options,
+                        std::unique_ptr<DataDirectory>& directory);
 
   Identity identity_;
   bool fresh_ = false;

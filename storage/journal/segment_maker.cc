@@ -12,6 +12,7 @@ namespace {
 constexpr std::size_t kZeroesAtOnce = 32 * 1024;
 constexpr std::uint64_t kWriteBackBytes = 32 * kZeroesAtOnce;
 constexpr std::uint64_t kSegmentBlockBytes = 4096;
+constexpr std::uint64_t kSmallSegmentBytes = 1024 * 1024;
 
 }  // namespace
 
@@ -36,19 +37,26 @@ std::uint64_t SegmentMaker::DrawSalt() {
 
 Status SegmentMaker::Make(SegmentNumber number, Segment& segment, std::uint64_t min_bytes) {
   const std::uint64_t blocks = (min_bytes + kSegmentBlockBytes - 1) / kSegmentBlockBytes;
-  const std::uint64_t size = std::max(segment_bytes_, blocks * kSegmentBlockBytes);
+  std::uint64_t size = std::max(segment_bytes_, blocks * kSegmentBlockBytes);
   std::string name;
   std::unique_ptr<disk::File> file;
-  if (Status status = OpenSpare(size, name, file); !status.ok()) return status;
+  Status status = OpenSpare(size, name, file);
+  if (status.kind() == Status::Kind::kFull && !has_made_segment_ && size > kSmallSegmentBytes &&
+      min_bytes <= kSmallSegmentBytes) {
+    size = kSmallSegmentBytes;
+    status = OpenSpare(size, name, file);
+  }
+  if (!status.ok()) return status;
   const SegmentHeader header{{number, DrawSalt()}, identity_, size};
   const auto bytes = EncodeSegmentHeader(header);
   const std::span<const std::uint8_t> parts[] = {bytes};
-  Status status = file->WriteAt(0, parts);
+  status = file->WriteAt(0, parts);
   if (status.ok()) status = file->Sync();
   if (status.ok()) status = files_.Rename(name, SegmentName(number));
   if (status.ok()) status = files_.SyncFolder(kJournalFolder);
   if (!status.ok()) return status;
-  if (size > segment_bytes_) large_segments_.insert(number);
+  has_made_segment_ = true;
+  if (size != segment_bytes_) odd_segments_.insert(number);
   segment = Segment{header.key, size, std::move(file)};
   return {};
 }
@@ -105,7 +113,7 @@ Status SegmentMaker::Recycle(SegmentNumber number) {
   Status status = files_.Rename(SegmentName(number), SpareName(spare));
   if (status.ok()) status = files_.SyncFolder(kJournalFolder);
   if (!status.ok()) return status;
-  if (large_segments_.erase(number) > 0) return files_.Remove(SpareName(spare));
+  if (odd_segments_.erase(number) > 0) return files_.Remove(SpareName(spare));
   spares_.push_back(spare);
   for (const std::size_t kept = SparesMax(); spares_.size() > kept && status.ok();) {
     status = files_.Remove(SpareName(spares_.back()));

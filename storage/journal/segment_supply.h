@@ -36,7 +36,8 @@ class SegmentMaker {
                std::vector<std::uint64_t> spares, std::uint64_t salt_seed,
                std::uint64_t spare_bytes_max = 0);
 
-  // Atomically replaces an unused segment of that number.
+  // Atomically replaces an unused segment of that number. The first one is small if the disk has no
+  // room for the usual size, because a node cannot start without it.
   Status Make(SegmentNumber number, Segment& segment, std::uint64_t min_bytes = 0);
   Status Recycle(SegmentNumber number);
   // True if Make() would take a spare and not the time to write one.
@@ -55,7 +56,8 @@ class SegmentMaker {
   std::uint64_t segment_bytes_;
   std::uint64_t spare_bytes_max_;
   std::vector<std::uint64_t> spares_;
-  std::set<SegmentNumber> large_segments_;  // of no use as spares
+  std::set<SegmentNumber> odd_segments_;  // larger or smaller than usual, so of no use as spares
+  bool has_made_segment_ = false;
   std::uint64_t next_spare_ = 1;
   std::uint64_t salt_seed_;
   std::mt19937_64 test_salts_;

@@ -305,6 +305,19 @@ class FreeingSpaceTest(OwnBrokerTest):
         self.ternctl("sessions delete reader")
         self.await_space()
 
+    def test_a_node_restarts_on_a_disk_without_a_free_byte(self):
+        cluster = Cluster(1, self.SETTINGS)
+        cluster[0].data_dir = self.make_data_dir()
+        self.nodes = self.enterContext(cluster)
+        self.subscribe_and_leave("reader")
+        topics = self.fill()
+        self.nodes[0].kill()
+        self.device.fill(leave=0)
+        self.nodes[0].start_again().await_ready()
+        self.connect("reader").expect_publish(self.PAYLOAD, topic=topics[0])
+        self.ternctl("sessions delete reader")
+        self.await_space()
+
     def test_retained_messages_are_deleted_while_others_arrive_with_qos_0(self):
         self.start_node()
         topics = self.fill(retain=True)
