@@ -1,5 +1,7 @@
 #include "broker/net/tls/tls_layer.h"
 
+#include <algorithm>
+#include <ctime>
 #include <utility>
 
 namespace tern::tls {
@@ -18,6 +20,12 @@ std::unique_ptr<net::Pipe> TlsLayer::Wrap(std::unique_ptr<net::Pipe> below) {
 
 bool TlsLayer::Reload(Complaints& complaints) {
   std::shared_ptr<const ContextSet> fresh = ContextSet::Load(options_, complaints);
+  // A set that has expired already must still be able to take a new CRL or CA.
+  if (fresh != nullptr &&
+      fresh->not_after() < std::min<std::int64_t>(std::time(nullptr), not_after())) {
+    complaints.problems.push_back({"cert", "the new certificate has expired; renew it"});
+    fresh = nullptr;
+  }
   stale_ = fresh == nullptr;
   if (fresh == nullptr) {
     ++failed_reloads_;

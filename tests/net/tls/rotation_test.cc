@@ -103,6 +103,21 @@ TEST_F(RotationTest, ABrokenSetChangesNothingAndShows) {
 }
 
 // A revocation must not wait for a restart, and a list that is gone must not let everybody in.
+TEST_F(RotationTest, AnExpiredCertificateDoesNotReplaceAValidOne) {
+  (void)WritePair(
+      folder_, "server",
+      authority_.Issue({.common_names = {"expired"}, .begins_in_days = -9, .ends_in_days = -1}));
+  Complaints complaints;
+  EXPECT_FALSE(layer_->Reload(complaints));
+  ASSERT_EQ(complaints.problems.size(), 1U);
+  EXPECT_EQ(complaints.problems[0].key, "cert");
+  EXPECT_EQ(Connect()->client.ServerCommonName(), "old");
+
+  Complaints warnings;
+  TlsLayer started_late(options_, warnings);
+  EXPECT_TRUE(started_late.Reload(warnings)) << "its other files can still change";
+}
+
 TEST_F(RotationTest, RevocationListsAreReloadedWithTheSet) {
   const Credential device = authority_.Issue({.common_names = {"device"}});
   options_.client_ca = folder_.Write("ca.crt", authority_.CertificatePem());
