@@ -1,6 +1,7 @@
 #include "broker/node/node.h"
 
 #include <algorithm>
+#include <functional>
 #include <random>
 #include <string>
 #include <thread>
@@ -485,7 +486,8 @@ admin::CallTable Node::MakeCalls() {
   calls_->AddTo(calls);
   admin::AddHookCalls(calls_->name(), settings_.hooks, hooks_, calls);
   admin::AddConfigCalls(
-      configuration_, [this] { return file_definitions_->ListUnapplied(); }, calls);
+      configuration_, [this] { return file_definitions_->ListUnapplied(); },
+      std::bind_front(&admin::FileDefinitions::IsDefined, file_definitions_.get()), calls);
   admin::AddBridgeCalls(*calls_, *bridges_, calls);
   const admin::StatusSources sources = GetStatusSources();
   admin::AddStatusCalls(sources, calls);

@@ -152,6 +152,16 @@ class OneNode(DefinitionsCase):
         fixed = self.reload(node, streams=[LOG, {**own, "max_bytes": "1MiB"}], queues=[JOBS], sinks=[])
         self.assertEqual((fixed["problems"], fixed["waiting"]), ([], []))
 
+    def test_added_and_removed_entries_have_a_row_for_each_state(self):
+        def reload(*streams):
+            changes = self.reload(node, streams=streams)["changes"]
+            return [(row["before"], row["after"], row["state"]) for row in changes]
+
+        node = self.start({**SHARDS, "streams": [LOG]})
+        self.assertEqual(reload({**LOG, "name": "huge", "max_bytes": "1024TiB"}, LOG, {**LOG, "name": "ok"}),
+                         [("log", "log,ok", "in_force"), ("log,ok", "huge,log,ok", "refused")])
+        self.assertEqual(reload(LOG), [("huge,log,ok", "log,ok", "in_force"), ("log,ok", "log", "not_deleted")])
+
 
 class Sinks(DefinitionsCase):
     def await_threads(self, node, count):

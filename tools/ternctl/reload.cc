@@ -13,8 +13,8 @@ namespace {
 
 // A reload deletes no data, so what a removed entry defined still exists.
 std::string DescribeKeptDefinitions(const Json& change) {
-  std::string kind = change.value("key", "");
-  if (kind != "streams" && kind != "queues" && kind != "sinks" && kind != "tenants") return {};
+  if (change.value("state", "") != "not_deleted") return {};
+  std::string kind = change.at("key");
   kind.pop_back();
   const std::set<std::string> remaining = absl::StrSplit(change.value("after", ""), ',');
   const std::set<std::string> previous =
@@ -47,7 +47,7 @@ Answer Reload(const AdminPort& port, Output output) {
   for (const Json& change : changes) {
     // Nodes before 0.9 send neither `state` nor `waiting`.
     std::string state = change.value("state", "in_force");
-    if (state == "in_force") state = "yes";
+    if (state == "in_force" || state == "not_deleted") state = "yes";
     if (change.value("needs_restart", false)) state = "after a restart";
     table.Add(
         {change.value("key", ""), change.value("before", ""), change.value("after", ""), state});

@@ -22,4 +22,4 @@ tern_library(tern_admin_handlers
   DEPS tern_base tern_accounts tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes
        tern_admin_overview tern_admission tern_bridge tern_config tern_hook tern_membership tern_net tern_peer
        tern_session tern_store_loop tern_admin_streams tern_admin_sinks tern_sink
-  LIBS tern_proto)
+  LIBS absl::strings tern_proto)

@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/admin/api/call_table.h"
@@ -29,10 +30,13 @@ class ConfigSource {
   [[nodiscard]] virtual std::vector<config::Effective> Effective() const = 0;
 };
 
+// Whether the cluster has a "tenant", "stream", "queue" or "sink" of that qualified name.
+using IsDefined = std::function<bool(std::string_view kind, const std::string& name)>;
+
 // The table has the admin service. `configuration` outlives it; null: the process has none that
 // could be shown.
 void AddConfigCalls(ConfigSource* configuration,
                     const std::function<std::vector<config::UnappliedEntry>()>& list_unapplied,
-                    CallTable& table);
+                    const IsDefined& is_defined, CallTable& table);
 
 }  // namespace tern::admin

@@ -147,6 +147,14 @@ std::vector<config::UnappliedEntry> FileDefinitions::ListUnapplied() const {
   return problems_;
 }
 
+bool FileDefinitions::IsDefined(std::string_view kind, const std::string& name) const {
+  if (kind == "tenant") return accounts_.Get()->tenants.Find(name) != nullptr;
+  const auto catalog = service_.ReadCatalog();
+  if (const streams::Queue* const queue = catalog->FindQueue(name))
+    return kind == (queue->is_sink ? "sink" : "queue");
+  return kind == "stream" && catalog->FindStream(name) != nullptr;
+}
+
 void FileDefinitions::TakeEntries(const config::Settings& settings) {
   Entries entries;
   std::map<std::string_view, std::size_t> counts;

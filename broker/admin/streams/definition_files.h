@@ -2,7 +2,7 @@
 //
 // Each node compares its own entries with the catalog. While they differ, it asks all live nodes
 // for theirs once a second, and commits those on which all agree. The main thread calls everything
-// but the List functions; the attempts run on a thread of their own, because they wait for other
+// but the const functions; the attempts run on a thread of their own, because they wait for other
 // nodes.
 #pragma once
 
@@ -52,6 +52,8 @@ class FileDefinitions {
   // Why entries are not in effect, by name.
   [[nodiscard]] std::map<std::string, std::string> ListProblems() const;
   [[nodiscard]] std::vector<config::UnappliedEntry> ListUnapplied() const;
+  // Whether it exists in the cluster, whoever has defined it.
+  [[nodiscard]] bool IsDefined(std::string_view kind, const std::string& name) const;
 
  private:
   // An entry that is not in effect, or that was removed and is still read-only.
