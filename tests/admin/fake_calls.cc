@@ -67,6 +67,7 @@ CallTable FakeCalls::Table() {
   AddMissing<v1::ListRetainedRequest, v1::ListRetainedResponse>("ListRetained", table);
   AddMissing<v1::GetRetainedRequest, v1::RetainedMessage>("GetRetained", table);
   AddMissing<v1::DeleteRetainedRequest, v1::DeleteRetainedResponse>("DeleteRetained", table);
+  AddMissing<v1::PurgeRetainedRequest, v1::PurgeRetainedResponse>("PurgeRetained", table);
   AddMissing<v1::ListHooksRequest, v1::ListHooksResponse>("ListHooks", table);
   AddMissing<v1::ListBridgesRequest, v1::ListBridgesResponse>("ListBridges", table);
   AddMissing<v1::GetBridgeRequest, v1::GetBridgeResponse>("GetBridge", table);

@@ -543,6 +543,32 @@ class Reload(OwnBrokerTest):
         self.assertEqual((code, re.findall(r"(.*) is removed .* not deleted; use ternctl queue delete", out)), (0, ["queue job"]))
 
 
+class RetainedPurge(OwnBrokerTest):
+    def test_deletes_all_pages_of_one_tenant_while_the_memory_is_full(self):
+        def run(*words):
+            code, out, err = ternctl("--endpoint", f"127.0.0.1:{broker.admin_port}", *words)
+            self.assertEqual(code, 0, err)
+            return out
+
+        broker = self.start({"tenants": [{"name": "acme"}], "cluster.shards": 2})
+        with RawClient(broker.port) as client:
+            for topic in [f"old/{number}" for number in range(230)]:
+                client.publish(topic, "x", retain=True)
+            client.publish_acked("kept", "x", retain=True)
+        run("publish", "old/1", "-m", "x", "-q", "1", "--retain", "--tenant", "acme")
+        with open(broker.config_path, encoding="utf-8") as file:
+            config = json.load(file)
+        with open(broker.config_path, "w", encoding="utf-8") as file:
+            json.dump({**config, "node": {**config["node"], "memory": broker.anonymous_bytes() // 2}}, file)
+        run("config", "reload")
+        wait_for(lambda: "memory budget is exhausted" in broker.get("/readyz")[1], "the memory to be full")
+
+        self.assertEqual(run("retained", "purge", "#", "--tenant", "acme"), "deleted retained messages: 1\n")
+        self.assertEqual(run("retained", "purge", "old/+"), "deleted retained messages: 230\n")
+        self.assertEqual(run("retained", "purge", "$SYS/#"), "deleted retained messages: 0\n")
+        self.assertEqual([row.split()[0] for row in run("retained", "list").splitlines()], ["TOPIC", "kept"])
+
+
 class Aliases(OwnBrokerTest):
     NAMES = ("storage.dirty_bytes", "storage.young_bytes")
 

@@ -271,6 +271,16 @@ void AddMessages(CLI::App& app, Arguments& arguments) {
     };
   });
 
+  CLI::App* purge =
+      Group(app, "retained")
+          .add_subcommand("purge", "Delete all retained messages that match a filter");
+  purge->add_option("FILTER", arguments.topic, "Topic filter")->required();
+  purge->callback([&] {
+    arguments.command = [&] {
+      return ctl::PurgeRetained(arguments.port(), arguments.topic, arguments.output);
+    };
+  });
+
   ctl::PublishArguments& publish = arguments.publish;
   CLI::App* command = app.add_subcommand("publish", "Publish a message");
   command->add_option("TOPIC", publish.topic, "Topic name")->required();

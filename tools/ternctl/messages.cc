@@ -62,4 +62,17 @@ Answer GetRetained(const AdminPort& port, const std::string& topic, bool raw, Ou
   return {0, ShowObject(answer, output), {}};
 }
 
+Answer PurgeRetained(const AdminPort& port, const std::string& filter, Output output) {
+  std::uint64_t deleted = 0;
+  std::string cursor;
+  do {
+    const Json page =
+        port.Ask("POST", "/purge/retained", {}, {{"filter", filter}, {"cursor", cursor}});
+    deleted += page.value("deleted", 0U);
+    cursor = page.value("next", "");
+  } while (!cursor.empty());
+  if (output == Output::kJson) return {0, Json{{"deleted", deleted}}.dump() + "\n", {}};
+  return {0, "deleted retained messages: " + std::to_string(deleted) + "\n", {}};
+}
+
 }  // namespace tern::ctl

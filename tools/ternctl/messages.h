@@ -1,4 +1,4 @@
-// Single messages: publishing one, and what is retained of a topic.
+// Publishes a message, and reads and purges retained ones.
 #pragma once
 
 #include <cstdint>
@@ -28,5 +28,7 @@ struct PublishArguments {
 // With `raw` the payload alone, byte by byte.
 [[nodiscard]] Answer GetRetained(const AdminPort& port, const std::string& topic, bool raw,
                                  Output output);
+
+[[nodiscard]] Answer PurgeRetained(const AdminPort& port, const std::string& filter, Output output);
 
 }  // namespace tern::ctl

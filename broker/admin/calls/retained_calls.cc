@@ -144,11 +144,41 @@ class Waiting {
   mqtt::Reason reason_ = mqtt::Reason::kSuccess;
 };
 
-Outcome DeleteRetained(NodeCalls& node, const std::string& topic) {
-  // The state of another broker's bridge, like a presence event, may be left over.
+// The state of another broker's bridge, like a presence event, may be left over.
+bool IsWrittenByBroker(NodeCalls& node, const std::string& topic) {
   const bool is_statistic =
       topic.starts_with("$SYS/broker/") && !topic.starts_with("$SYS/broker/connection/");
-  if (is_statistic || node.IsBridgeStateTopic(topic)) {
+  return is_statistic || node.IsBridgeStateTopic(topic);
+}
+
+mqtt::MessageView MakeDeletion(std::string_view topic) {
+  mqtt::MessageView deletion;
+  deletion.topic = topic;
+  deletion.qos = mqtt::QoS::k1;
+  deletion.retain = true;
+  return deletion;
+}
+
+Outcome PurgeRetained(NodeCalls& node, const v1::PurgeRetainedRequest& request,
+                      v1::PurgeRetainedResponse& answer) {
+  if (request.filter().empty()) return {Kind::kInvalid, "filter: is required; # matches all"};
+  v1::ListRetainedRequest list;
+  list.set_filter(request.filter());
+  list.set_cursor(request.cursor());
+  list.set_tenant(request.tenant());
+  v1::ListRetainedResponse page;
+  if (Outcome listed = List(node, list, page); !listed.done()) return listed;
+  std::vector<mqtt::MessageView> deletions;
+  for (const v1::RetainedTopic& row : page.topics()) {
+    if (!IsWrittenByBroker(node, row.topic())) deletions.push_back(MakeDeletion(row.topic()));
+  }
+  answer.set_deleted(static_cast<std::uint32_t>(deletions.size()));
+  answer.set_next(page.next());
+  return deletions.empty() ? Outcome() : SetRetained(node, deletions);
+}
+
+Outcome DeleteRetained(NodeCalls& node, const std::string& topic) {
+  if (IsWrittenByBroker(node, topic)) {
     return {
         Kind::kInvalid,
         "topic: the broker reports its statistics or the state of one of its bridges there; only "
@@ -157,11 +187,8 @@ Outcome DeleteRetained(NodeCalls& node, const std::string& topic) {
   v1::RetainedMessage before;
   const Outcome there = Get(node, topic, before);
   if (!there.done() && there.kind() != Kind::kTooLarge) return there;
-  mqtt::MessageView nothing;
-  nothing.topic = topic;
-  nothing.qos = mqtt::QoS::k1;
-  nothing.retain = true;
-  return SetRetained(node, std::span(&nothing, 1));
+  const mqtt::MessageView deletion = MakeDeletion(topic);
+  return SetRetained(node, std::span(&deletion, 1));
 }
 
 }  // namespace
@@ -211,6 +238,9 @@ void AddRetainedCalls(NodeCalls& node, CallTable& table) {
   table.Add<v1::DeleteRetainedRequest, v1::DeleteRetainedResponse>(
       "DeleteRetained",
       [&node](const auto& request, auto&) { return DeleteRetained(node, request.topic()); });
+  table.Add<v1::PurgeRetainedRequest, v1::PurgeRetainedResponse>(
+      "PurgeRetained",
+      [&node](const auto& request, auto& answer) { return PurgeRetained(node, request, answer); });
 }
 
 }  // namespace tern::admin
