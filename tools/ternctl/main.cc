@@ -209,7 +209,7 @@ void AddMemberCommands(CLI::App& app, Arguments& arguments) {
   CLI::App* drain =
       add("drain", "Move clients and leadership off a node until it is resumed", &ctl::DrainMember);
   drain->add_flag("--force", member.force,
-                  "Drain the node even if no other one serves, or one is catching up");
+                  "Drain the node even if no other one serves, or the quorum is at risk");
   CLI::Option* wait = drain->add_flag_callback(
       "--wait", [&member] { member.wait = true; },
       "Wait until the node is drained, for up to 60 s; the default on a terminal");

@@ -55,17 +55,25 @@ class ShardReader {
     if (replica == status.leader || progress == nullptr) return;
     shown.set_behind(Shown(status.last.raw() - std::min(status.last, progress->match()).raw()));
     shown.set_copying(progress->state() == raft::ProgressState::kSnapshot);
+    const directory::Node* const host = FindHost(number, replica);
+    shown.set_lagging(host == nullptr || host->life != directory::Node::Life::kUp ||
+                      (progress->state() != raft::ProgressState::kReplicate && shown.behind() > 0));
+  }
+
+  // Null for a replica that has lost its place, although its group does not know that yet.
+  [[nodiscard]] const directory::Node* FindHost(std::uint32_t number,
+                                                raft::ReplicaId replica) const {
+    const directory::Directory& directory = loop_.cluster()->member().directory();
+    const directory::ShardPlace* const place =
+        directory.placement().Find(directory::ShardNumber(static_cast<std::uint16_t>(number)));
+    const directory::Seat* const seat = place == nullptr ? nullptr : place->Find(replica);
+    return seat == nullptr ? nullptr : directory.nodes().Find(seat->node);
   }
 
   [[nodiscard]] std::string NameOf(std::uint32_t number, raft::ReplicaId replica) const {
-    const replica::ClusterMembership* const cluster = loop_.cluster();
-    if (cluster == nullptr) return node_.name();
-    const directory::ShardPlace* const place = cluster->member().directory().placement().Find(
-        directory::ShardNumber(static_cast<std::uint16_t>(number)));
-    const directory::Seat* const seat = place == nullptr ? nullptr : place->Find(replica);
-    // It has lost its place, and its group does not know yet.
-    if (seat == nullptr) return "replica " + std::to_string(replica.raw());
-    return cluster->member().NameOf(seat->node);
+    if (loop_.cluster() == nullptr) return node_.name();
+    const directory::Node* const host = FindHost(number, replica);
+    return host == nullptr ? "replica " + std::to_string(replica.raw()) : host->name;
   }
 
   const NodeCalls& node_;

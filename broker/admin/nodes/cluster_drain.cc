@@ -3,6 +3,7 @@
 #include "broker/admin/nodes/cluster_drain.h"
 
 #include <algorithm>
+#include <map>
 #include <thread>
 
 #include "broker/admin/calls/ask.h"
@@ -10,40 +11,73 @@
 namespace tern::admin {
 namespace {
 
-// The directory counts a node as up before it has its replicas. Empty if only `name` lacks any.
-std::string FindNodeCatchingUp(Nodes& nodes, const std::vector<Nodes::Place>& members,
-                               const std::string& name) {
+// The directory counts a node as up before it has its replicas, so the shards' leaders are asked.
+std::string FindQuorumRisk(Nodes& nodes, const std::string& name) {
   namespace v1 = ternmq::admin::v1;
-  std::vector<Nodes::Errand<v1::GetClusterStatusRequest, v1::GetClusterStatusResponse>> calls;
-  for (const Nodes::Place& member : members) {
-    if (member.name != name) calls.push_back({member.name, {}});
+  const auto members = nodes.Up();
+  if (!members) return "this node is too busy to check the replicas";
+  std::set<std::string> up;
+  std::vector<Nodes::Errand<v1::ListShardsRequest, v1::ListShardsResponse>> calls;
+  for (const Nodes::Place& member : *members) {
+    up.insert(member.name);
+    calls.push_back({member.name, {}});
   }
   // No quorum depends on a node that is not up.
-  if (calls.size() == members.size()) return {};
-  nodes.Run("GetClusterStatus", calls, std::chrono::seconds(1));
-  const auto behind = std::ranges::find_if(calls, [](const auto& call) {
-    return !call.answer.nodes().empty() &&
-           call.answer.nodes(0).not_ready().starts_with("catching up");
-  });
-  return behind == calls.end() ? std::string() : behind->node;
+  if (!up.contains(name)) return {};
+  nodes.Run("ListShards", calls, std::chrono::seconds(1));
+  std::map<std::uint32_t, bool> has_leader;
+  for (const auto& call : calls) {
+    for (const v1::Shard& shard : call.answer.shards()) {
+      const bool leads = shard.leader() == call.node;
+      has_leader[shard.shard()] |= leads;
+      if (!leads) continue;
+      if (std::string risk = ExplainQuorumRisk(shard, up, name); !risk.empty()) return risk;
+    }
+  }
+  for (const auto& [shard, is_led] : has_leader) {
+    if (!is_led) return "no leader of shard " + std::to_string(shard) + " responds";
+  }
+  return has_leader.empty() ? "no node has listed its replicas in time" : "";
 }
 
-// A node that has only restarted catches up within a moment.
-Outcome AwaitOtherReplicas(Nodes& nodes, const std::vector<Nodes::Place>& members,
-                           const std::string& name) {
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(3);
+// A node that has only restarted catches up within a moment, and a failover takes a few seconds.
+Outcome AwaitOtherReplicas(Nodes& nodes, const std::string& name) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(5);
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
-    const std::string behind = FindNodeCatchingUp(nodes, members, name);
-    if (behind.empty()) return {};
+    const std::string risk = FindQuorumRisk(nodes, name);
+    if (risk.empty()) return {};
     if (std::chrono::steady_clock::now() < deadline) continue;
     return {Outcome::Kind::kConflict,
-            "node " + behind +
-                " is catching up, so stopping another node could cost the quorum; "
-                "wait until it is ready, or pass --force (in the API: force)"};
+            risk + ", so stopping node " + name +
+                " could cost the quorum; see ternctl cluster shards and try again later, or pass "
+                "--force (in the API: force)"};
   }
 }
 
 }  // namespace
+
+std::string ExplainQuorumRisk(const ternmq::admin::v1::Shard& shard,
+                              const std::set<std::string>& up, const std::string& name) {
+  std::size_t voters = 0;
+  std::size_t usable = 0;
+  bool loses_replica = false;
+  std::string behind;
+  for (const ternmq::admin::v1::ShardCopy& copy : shard.copies()) {
+    if (!copy.votes()) continue;
+    ++voters;
+    if (!up.contains(copy.node())) continue;
+    const bool lags = copy.lagging() || copy.copying();
+    if (copy.node() == name) {
+      loses_replica |= !lags;
+    } else if (lags) {
+      behind = copy.node();
+    } else {
+      ++usable;
+    }
+  }
+  if (!loses_replica || behind.empty() || usable * 2 > voters) return {};
+  return "node " + behind + " is catching up with shard " + std::to_string(shard.shard());
+}
 
 void AddClusterWideDrain(Nodes& nodes, CallTable& table) {
   namespace v1 = ternmq::admin::v1;
@@ -56,7 +90,7 @@ void AddClusterWideDrain(Nodes& nodes, CallTable& table) {
         if (!members) return TooSlow();
         const auto leader = std::ranges::find_if(*members, &Nodes::Place::leads);
         if (request.force() || leader == members->end()) return drain_here(request, response);
-        Outcome outcome = AwaitOtherReplicas(nodes, *members, request.name());
+        Outcome outcome = AwaitOtherReplicas(nodes, request.name());
         if (outcome.done()) outcome = nodes.RunOn(leader->name, "DrainMember", request, response);
         if (outcome.kind() == Outcome::Kind::kConflict) return outcome;
         // Returns when this node's directory has it too. If the leader has failed, this node checks
