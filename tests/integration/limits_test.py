@@ -55,6 +55,8 @@ LIMITS = {
         ShownBy("session/publish_window_test.cc", "OnlyAFewClientsOfAReactorExceedIt_G9"),
     "Wait for an acknowledgement from the store":
         ShownBy("session/limits_test.cc", "APublisherThatTheStoreKeptWaitingIsServedAfterReconnecting"),
+    "QoS 0 messages for streams and durable sessions that wait for the log":
+        ShownBy("store/leader/bridge_claim_test.cc", "Qos0IsDroppedAndCountedWhileTheLogIsFarBehind"),
     "Retained QoS 0 messages that wait for the log":
         ShownBy("store/leader/bodies_test.cc", "RetainedQos0BehindABackloggedLogKeepsOnlyTheLatestValue_G9"),
     "Retained QoS 0 messages on the way to a shard's leader":
