@@ -14,6 +14,7 @@ tern_library(tern_admission
     guard.cc
     memory_plan.cc
     memory_watch.cc
+    node_state.cc
     process_limits.cc
   DEPS tern_base tern_net tern_tenancy
   LIBS OpenSSL::Crypto)

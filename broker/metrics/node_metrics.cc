@@ -313,8 +313,12 @@ void AddDisk(Metrics& metrics, const admission::DiskWatch& disk,
   metrics.AddGauge("ternmq_disk_free_bytes", "Free space on the file system of node.data_dir.", {},
                    disk.free_bytes());
   metrics.AddGauge("ternmq_disk_full",
-                   "1 while QoS 1 and 2 publishes are rejected because the disk is full.", {},
-                   [&gauge] { return gauge.full() ? 1.0 : 0.0; });
+                   "1 while QoS 1 and 2 publishes are rejected because this node's disk is full.",
+                   {}, [&gauge] { return gauge.full() ? 1.0 : 0.0; });
+  metrics.AddGauge(
+      "ternmq_peer_disk_full",
+      "1 while QoS 1 and 2 publishes are rejected only because another node's disk is full.", {},
+      [&gauge] { return gauge.any_full() && !gauge.full() ? 1.0 : 0.0; });
   metrics.AddCounter("ternmq_disk_full_total", "Times the disk became full.", {},
                      disk.times_full());
 }

@@ -224,9 +224,10 @@ admission::DiskWatch::Device Node::MakeDiskDevice() {
     storage_.ScheduleCompaction();
   };
   const auto limits_cluster = [this](std::uint64_t free_bytes) {
-    return serving_ && peers_->lease() != nullptr && !peers_->is_drained() &&
-           peers_->CheckCatchUp().ok && storage_.CanDeletingRelieve(free_bytes) &&
-           storage_.HasFilledDisk(free_bytes);
+    return serving_ && peers_->lease() != nullptr &&
+           admission::RaisesDiskAlarm(
+               storage_.DescribeFullDisk(free_bytes), storage_.ReadCapacity(),
+               {.is_drained = peers_->is_drained(), .is_catching_up = !peers_->CheckCatchUp().ok});
   };
   return {[this] { return storage_.FreeBytes(); }, [this] { return storage_.WaitsForRoom(); },
           get_working_bytes, reclaim, limits_cluster};
@@ -586,27 +587,17 @@ std::string_view Node::WhyBridgesAreBlocked() {
 
 admin::Health Node::Ready() const {
   if (!serving_) return {false, "not listening"};
-  std::string stall = readiness_->Check();
-  if (std::string reason = peers_->ExplainNotServing(); !reason.empty()) {
-    // The cluster refuses its lease to a node that cannot write.
-    if (storage_.WaitsForRoom()) reason.insert(0, "the disk of the data directory is full; ");
-    return {false, std::move(reason)};
+  const admin::Health catch_up = peers_->CheckCatchUp();
+  admission::NodeState state{
+      peers_->ExplainNotServing(), readiness_->Check(), {catch_up.ok, catch_up.reason}};
+  if (disk_.full() || storage_.WaitsForRoom()) {
+    state.full_disk =
+        storage_.DescribeFullDisk(static_cast<std::uint64_t>(disk_watch_->free_bytes().Value()));
   }
-  if (!stall.empty()) return {false, std::move(stall)};
-  admin::Health catch_up = peers_->CheckCatchUp();
-  if (!catch_up.ok) return catch_up;
-  if (disk_.full()) {
-    // Replicas fill up together, and a load balancer must still let their subscribers in.
-    const auto free_bytes = static_cast<std::uint64_t>(disk_watch_->free_bytes().Value());
-    return {storage_.CanDeletingRelieve(free_bytes), "the disk of the data directory is full"};
-  }
-  if (pressure_.level() == admission::Pressure::kFull) {
-    // Every replica holds the same backlog. If all reported 503, a load balancer would keep out
-    // the subscribers that can end the pressure.
-    return {memory_watch_->CanDrainingRelieve(),
-            "the memory budget is exhausted: only clients that resume a session are accepted"};
-  }
-  return catch_up;
+  state.is_memory_full = pressure_.level() == admission::Pressure::kFull;
+  state.can_draining_relieve_memory = memory_watch_->CanDrainingRelieve();
+  admission::Readiness readiness = admission::JudgeReadiness(state);
+  return {readiness.ok, std::move(readiness.reason)};
 }
 
 }  // namespace tern::node

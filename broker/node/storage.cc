@@ -236,13 +236,12 @@ std::uint64_t Storage::GetUsableBytes() const {
                               data_->tables().GetCompactionSpace().bytes_max);
 }
 
-bool Storage::CanDeletingRelieve(std::uint64_t free_bytes) const {
-  return plan_.free_bytes_min != 0 && !WaitsForRoom() &&
-         free_bytes + data_->tables().GetFileBytes() >= plan_.free_bytes_min / 4 * 5;
+std::uint64_t Storage::ReadCapacity() const {
+  return ReadDiskCapacity(settings_);
 }
 
-bool Storage::HasFilledDisk(std::uint64_t free_bytes) const {
-  return free_bytes + 2 * data_->tables().GetFileBytes() >= ReadDiskCapacity(settings_);
+admission::FullDisk Storage::DescribeFullDisk(std::uint64_t free_bytes) const {
+  return {free_bytes, data_->tables().GetFileBytes(), plan_.free_bytes_min, WaitsForRoom()};
 }
 
 void Storage::ScheduleCompaction() {

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "broker/admission/disk_plan.h"
+#include "broker/admission/node_state.h"
 #include "broker/config/settings.h"
 #include "broker/node/cluster_settings.h"
 #include "broker/store/loop/shard_groups.h"
@@ -64,10 +65,9 @@ class Storage {
   // Any thread; see admission::DiskPlan.
   [[nodiscard]] std::uint64_t GetWorkingBytes(std::uint64_t log_bytes) const;
   [[nodiscard]] std::uint64_t GetUsableBytes() const;
-  // Any thread. Whether deleting stored data could make a full disk accept publishes again.
-  [[nodiscard]] bool CanDeletingRelieve(std::uint64_t free_bytes) const;
-  // Whether the tables are at least half of what the disk holds.
-  [[nodiscard]] bool HasFilledDisk(std::uint64_t free_bytes) const;
+  // Any thread.
+  [[nodiscard]] std::uint64_t ReadCapacity() const;
+  [[nodiscard]] admission::FullDisk DescribeFullDisk(std::uint64_t free_bytes) const;
   // Any thread. Runs table::Engine::CompactDeletions() on the I/O pool, unless its queue is full.
   void ScheduleCompaction();
 

@@ -10,6 +10,7 @@ tern_test(admission
     flapping_test.cc
     guard_test.cc
     memory_watch_test.cc
+    node_state_test.cc
     process_limits_test.cc
     token_bucket_test.cc)
 

@@ -222,6 +222,7 @@ class FreeingSpaceTest(OwnBrokerTest):
 
         self.fill()
         self.nodes[0].await_lines("the disk of a peer is full")
+        self.assertEqual([node.metric("ternmq_peer_disk_full") for node in self.nodes], [1, 1, 0])
         wait_for(lambda: "so all nodes reject" in run_ternctl(self.nodes[0], "health").stdout, "the problem", 20, 0.5)
         self.assertIn("the disk of another node is full", self.ternctl("explain --topic t/1 --qos 1"))
         self.ternctl("sessions delete reader")
