@@ -41,7 +41,8 @@ Status SegmentMaker::Make(SegmentNumber number, Segment& segment, std::uint64_t 
   std::string name;
   std::unique_ptr<disk::File> file;
   Status status = OpenSpare(size, name, file);
-  if (status.kind() == Status::Kind::kFull && !has_made_segment_ && size > kSmallSegmentBytes &&
+  const bool is_restart = !has_made_segment_ && number != SegmentNumber(1);
+  if (status.kind() == Status::Kind::kFull && is_restart && size > kSmallSegmentBytes &&
       min_bytes <= kSmallSegmentBytes) {
     size = kSmallSegmentBytes;
     status = OpenSpare(size, name, file);

@@ -36,8 +36,8 @@ class SegmentMaker {
                std::vector<std::uint64_t> spares, std::uint64_t salt_seed,
                std::uint64_t spare_bytes_max = 0);
 
-  // Atomically replaces an unused segment of that number. The first one is small if the disk has no
-  // room for the usual size, because a node cannot start without it.
+  // Atomically replaces an unused segment of that number. The first one after a restart is small if
+  // the disk has no room for the usual size, because the node cannot start without it.
   Status Make(SegmentNumber number, Segment& segment, std::uint64_t min_bytes = 0);
   Status Recycle(SegmentNumber number);
   // True if Make() would take a spare and not the time to write one.

@@ -56,5 +56,18 @@ TEST_F(SegmentMakerTest, GivesFilesBackWhereTheDeviceGetsFull) {
   EXPECT_GE(files_.Names().size(), SegmentMaker::kSparesMin);
 }
 
+TEST_F(SegmentMakerTest, MakesASmallSegmentOnlyForARestartOnAFullDevice) {
+  constexpr std::uint64_t kMiB = 1024 * 1024;
+  files_.SetCapacity(3 * kMiB);
+  SegmentMaker maker(files_, {}, 4 * kMiB, {}, 1);
+  Segment segment;
+  EXPECT_EQ(maker.Make(SegmentNumber(1), segment).kind(), Status::Kind::kFull);
+  ASSERT_TRUE(maker.Make(SegmentNumber(7), segment).ok());
+  EXPECT_EQ(segment.bytes, kMiB);
+  EXPECT_EQ(maker.Make(SegmentNumber(8), segment).kind(), Status::Kind::kFull);
+  ASSERT_TRUE(maker.Recycle(SegmentNumber(7)).ok());
+  EXPECT_TRUE(files_.Names().empty());
+}
+
 }  // namespace
 }  // namespace tern::journal
