@@ -1,6 +1,7 @@
 // A client's subscriptions to streams and queues: their checks, and the SUBACK that waits for them.
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "broker/auth/access_decision.h"
@@ -31,6 +32,12 @@ std::optional<Refusal> Client::CheckStreamTarget(const streams::Target& target,
   }
   if (refusal) {
     sessions_.limit_log().RecordRefusedStream(GetNames(), text, refusal->why, sessions_.now_ms());
+    sessions_.history().RecordRefusal(client_id(), {.at_ms = sessions_.now_ms(),
+                                                    .why = "subscription to " + std::string(text) +
+                                                           ": " + std::string(refusal->why),
+                                                    .user_name = std::string(GetNames().user_name),
+                                                    .peer = connection_.peer(),
+                                                    .reason = refusal->reason});
   }
   return refusal;
 }

@@ -71,6 +71,10 @@ std::string DescribeUnmatchedSubscriber(const v1::ExplainMessageResponse& respon
   text += response.near_misses().empty()
               ? "it has no subscription."
               : "none of its subscriptions matches." + DescribeNearestMiss(response);
+  if (const auto& refusal = client.last_refusal();
+      refusal.detail().starts_with("subscription to ")) {
+    text += " At " + FormatSeconds(refusal.time()) + " it was refused a " + refusal.detail() + ".";
+  }
   std::string denied;
   for (const std::string& name : client.denied_streams())
     denied += (denied.empty() ? "" : ", ") + name;
