@@ -54,6 +54,21 @@ TEST_F(WorkQueueProblems, ABacklogIsListedSoonerWithoutMembers) {
   EXPECT_THAT(CheckAfter(1), ElementsAre("consumer_blocked", "consumer_lagging"));
 }
 
+TEST_F(WorkQueueProblems, MembersThatFinishNothingAreListed) {
+  DefineQueue();
+  queue().members = {{"worker", 1}};
+  EXPECT_THAT(CheckAfter(0), IsEmpty());
+  EXPECT_THAT(CheckAfter(600), IsEmpty());
+  queue().lag = 3;
+  EXPECT_THAT(CheckAfter(60), IsEmpty());
+  EXPECT_THAT(CheckAfter(1), ElementsAre("consumer_stalled"));
+  ++queue().finished;
+  EXPECT_THAT(CheckAfter(1), IsEmpty());
+  EXPECT_THAT(CheckAfter(61), ElementsAre("consumer_stalled"));
+  queue().lag = 0;
+  EXPECT_THAT(CheckAfter(1), IsEmpty());
+}
+
 TEST_F(WorkQueueProblems, ASinkNeedsNoMembersAndAPauseExplainsItsLag) {
   DefineQueue(/*is_sink=*/true);
   report_.add_led_shards(0);

@@ -54,6 +54,7 @@ inline constexpr ProblemKind
     kDefinitionNotApplied{"definition_not_applied", kWarning, "stream", "#a-definition-is-not-in-effect"},
     kConsumerBlocked{"consumer_blocked", kWarning, "queue", "#ternmqconsumerblocked"},
     kConsumerWithoutMembers{"consumer_without_members", kWarning, "queue", "#ternmqconsumerlagging"},
+    kConsumerStalled{"consumer_stalled", kWarning, "queue", "#a-queue-is-stalled"},
     kConsumerLagging{"consumer_lagging", kWarning, "queue", "#ternmqconsumerlagging"},
     kConsumerLosing{"consumer_losing", kCritical, "queue", "#ternmqconsumerlosing"},
     kDeadLetters{"dead_letters", kWarning, "queue", "#ternmqdeadletters"},

@@ -1,5 +1,6 @@
 #include "broker/admin/streams/stream_problems.h"
 
+#include <algorithm>
 #include <set>
 #include <string>
 #include <utility>
@@ -32,6 +33,16 @@ bool StreamProblems::TrackLosses(const StreamStatus& status, const streams::Queu
     is_recent = is_recent || status.now_us < loss.listed_until_us;
   }
   return is_recent;
+}
+
+double StreamProblems::TrackProgress(const StreamStatus& status, streams::Id id,
+                                     const v1::QueueInfo& info) {
+  Progress& progress = progress_[id];
+  if (info.lag_messages() == 0 || info.finished() != progress.finished || progress.since_us == 0 ||
+      progress.since_us > status.now_us) {
+    progress = {info.finished(), status.now_us};
+  }
+  return static_cast<double>(status.now_us - progress.since_us) / 1e6;
 }
 
 void StreamProblems::Check(const StreamStatus& status, v1::NodeFindings& findings) {
@@ -70,6 +81,13 @@ void StreamProblems::Check(const StreamStatus& status, v1::NodeFindings& finding
       add(problem::kConsumerLagging, queue.name,
           " has an unfinished message older than 15 minutes");
     }
+    // A job may take as long as its timeout, and so may its next attempt.
+    const double patience_s =
+        std::max(kUnattendedSeconds, 2 * static_cast<double>(queue.ack_timeout_ms) / 1000);
+    if (TrackProgress(status, id, info) > patience_s && info.member_count() != 0) {
+      add(problem::kConsumerStalled, queue.name,
+          " has a backlog that its members do not finish; a job may hang or crash them");
+    }
     if (TrackLosses(status, queue, before)) {
       add(problem::kConsumerLosing, queue.name,
           " has lost messages: its stream deleted them before they were finished");
@@ -78,6 +96,8 @@ void StreamProblems::Check(const StreamStatus& status, v1::NodeFindings& finding
       add(problem::kDeadLetters, queue.name, " has new dead letters");
     }
   }
+  std::erase_if(progress_,
+                [&](const auto& each) { return !definitions.queues.contains(each.first); });
   last_id_ = definitions.last_id;
 }
 

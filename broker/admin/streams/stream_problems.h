@@ -21,10 +21,20 @@ class StreamProblems {
   };
   using Losses = std::map<streams::PartitionKey, Loss>;
 
+  struct Progress {
+    std::uint64_t finished = 0;
+    std::uint64_t since_us = 0;  // when that count was first seen
+  };
+
   // Returns whether the queue has lost a message lately.
   bool TrackLosses(const StreamStatus& status, const streams::Queue& queue, const Losses& before);
 
+  // Returns for how many seconds the queue has had a backlog and finished nothing.
+  double TrackProgress(const StreamStatus& status, streams::Id id,
+                       const ternmq::admin::v1::QueueInfo& info);
+
   Losses losses_;
+  std::map<streams::Id, Progress> progress_;
   streams::Id last_id_ = streams::kNever;  // at the previous check
 };
 
