@@ -66,9 +66,14 @@ std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
     if (id <= before.last_id || queue.is_sink) continue;
     const std::string group = "$share/" + queue.name + '/' + queue.filter;
     const auto has_qos0 = [&](const auto& one) { return one.filter() == group && one.qos() == 0; };
-    warn(tenancy::SplitSubscription(group).local + " is now a queue, and ",
-         probe_subscriptions(group, has_qos0),
+    const std::string subject = tenancy::SplitSubscription(group).local + " is now a queue, and ";
+    warn(subject, probe_subscriptions(group, has_qos0),
          " members with QoS 0; they receive nothing until they subscribe with QoS 1");
+    if (queue.starts_at_latest || !before.streams.contains(queue.stream)) continue;
+    warn(subject,
+         probe_subscriptions(group, [&](const auto& one) { return one.filter() == group; }),
+         " members; they receive the stream's whole history, including what the group has already "
+         "handled. Purge the queue to stop that; start: latest avoids it");
   }
   for (const auto& [id, stream] : after.streams) {
     if (!RefusesAllTenants(after, id) || RefusesAllTenants(before, id)) continue;

@@ -1,5 +1,6 @@
-// Finds the subscriptions and retained messages that new streams or queues put out of use, and
-// the streams through which one tenant can stop the others.
+// Finds the subscriptions and retained messages that new streams or queues put out of use, the
+// shared groups that get a history again, and the streams through which one tenant can stop the
+// others.
 #pragma once
 
 #include <string>
