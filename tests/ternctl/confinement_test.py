@@ -25,7 +25,7 @@ from support.cluster import Cluster, are_leaders_spread  # noqa: E402
 
 CONFINED_CALLS = set("""ListClients GetClient KickClient SearchClients ListSessions GetSession ListQueuedMessages DeleteSession
     ListSubscriptions ListRetained GetRetained DeleteRetained Publish StartTrace ReadTrace StopTrace ReadFeed ExportFeed
-    ListStreams GetStream PurgeStream ReadStream ListQueues GetQueue PurgeQueue RetryQueue
+    ListStreams GetStream PurgeStream ReadStream ListQueues GetQueue PurgeQueue RetryQueue DiscardQueueDeadLetters
     ListTenants GetTenant GetTenantMetrics""".split())
 OTHER = "acme-foreign"
 TENANTS = ("a-foreign", "acme", OTHER)  # neighbours in every sorted list
@@ -194,11 +194,13 @@ class EveryCall(TenantCase):
             in_path = re.findall(r"{(\w+)}", path)
             own = {"queues": "same-jobs", "tenants": "acme", "traces": trace_id}.get(path.split("/")[1], "same")
             valid = {"/publish": {"topic": "same", "qos": 1}, "/traces": {"filter": "#"}}.get(path, dict.fromkeys(in_path, own))
+            is_discard = path.endswith("/discard")  # The tenant has no dead letters, so none matches.
+            valid.update({"filter": "#"} if is_discard else {})
             if not call["x-confined"] or (token, call["x-role"]) == (READ, "write"):
                 self.call(verb, path, token, 403, **valid)
                 self.call(verb, path, token, 403, **valid, tenant="acme")
                 continue
-            self.assertEqual(self.send(verb, path, token, valid)[0], 200, path)
+            self.assertEqual(self.send(verb, path, token, valid)[0], 409 if is_discard else 200, path)
             for name, value in itertools.product(texts, NAMES):
                 self.probe(verb, path, token, {**valid, name: value}, name)
         self.assertEqual(export_foreign(), before)

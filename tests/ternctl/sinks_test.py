@@ -89,6 +89,21 @@ class CommonCases:
         self.await_sink(written="2", dead_letters="0")
         self.assertEqual(self.take_written(), ["good", "poison"])
 
+    def test_dead_letters_are_selected_by_a_part_of_their_error(self):
+        self.add_sink()
+        self.service.answer = lambda request: (400, {}, b"too hot" if b"hot" in request.body else b"too cold")
+        client = self.connect()
+        for count, payload in enumerate((b"hot", b"cold", b"colder"), 1):
+            client.publish_acked(f"{self.name}/{payload.decode()}", payload)
+            self.await_sink(dead_letters=str(count))
+        self.service.answer = accept
+        self.assertIn("no dead letter of @ matches", self.ctl("sink discard @ --reason warm", 1))
+        self.call("POST", "/sinks/@/discard", {"reason": ""}, 400)
+        self.assertEqual(self.ctl("sink retry @ --filter +/colder"), "retried 1 dead letter\n")
+        self.assertEqual(self.ctl("sink discard @ --reason cold"), "discarded 1 dead letter\n")
+        self.await_sink(written="1", dead_letters="1")
+        self.assertEqual((self.take_written(), self.read("@.dead")), (["colder"], ["hot"]))
+
     def test_only_a_sink_that_no_node_has_is_deleted(self):
         self.add_sink()
         self.configure(self.nodes[1:])
@@ -134,12 +149,14 @@ class OneNode(CommonCases, SinkCase):
         self.assertNotIn("\nq ", self.ctl("sink list"))
         stream = self.call("GET", "/streams/@")
         self.assertEqual((stream["kind"], stream["consumers"][0]["kind"]), ("sink", "sink"))
-        for verb, path in (("GET", ""), ("POST", ""), ("DELETE", ""), ("POST", "/purge"), ("POST", "/retry")):
+        for verb, path in (("GET", ""), ("POST", ""), ("DELETE", ""), ("POST", "/purge"), ("POST", "/retry"),
+                           ("POST", "/discard")):
             self.call(verb, f"/queues/@{path}", status=404)
-        for line in ("show q", "pause q", "resume q", "skip q", "retry q", "seek q latest", "delete q", "test q --topic a"):
+        for line in ("show q", "pause q", "resume q", "skip q", "retry q", "discard q --reason a", "seek q latest",
+                     "delete q", "test q --topic a"):
             self.assertIn("no sink named q", self.ctl(f"sink {line}", 1))
         self.configure(self.nodes, {**self.sink, "http": {"url": self.service.url, "format": "raw"}})
-        for line, code, cause in (("seek @ soon", 1, "the start must be"), ("seek @", 2, "START"), ("test @", 2, "--topic"),
+        for line, code, cause in (("seek @ soon", 1, "start: expected"), ("seek @", 2, "START"), ("test @", 2, "--topic"),
                                   ("test @ --topic a/#", 1, "topic: "), ("test @ --topic a --property b", 2, "NAME=VALUE"),
                                   (f"test @ --topic @/{'a' * 5000}", 1, "would be a dead letter")):
             self.assertIn(cause, self.ctl(f"sink {line}", code))

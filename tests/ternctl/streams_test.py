@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 import urllib.parse
 
@@ -18,7 +19,9 @@ from support.admin_port import ask  # noqa: E402
 from support.cluster import Cluster, are_leaders_spread  # noqa: E402
 
 DEADLINE_S = 60
+FAILED = 0x80
 PAYLOAD_INVALID = 0x99
+DURABLE = {"clean": False, "props": {"session_expiry_interval": 600}}
 
 
 def decode_payloads(messages):
@@ -86,8 +89,91 @@ class StreamCase(unittest.TestCase):
     def read(self, arguments):
         return decode_payloads(map(json.loads, self.ctl(f"-o json stream read {arguments}").splitlines()))
 
+    def await_readers(self, *expected):
+        """Each is (client, connected, lag, lost)."""
+        def fetch():
+            readers = self.await_info("/streams/@")["readers"]
+            rows = tuple((row["client_id"].replace(self.name, "@"), row["connected"], int(row["lag_messages"]), int(row["lost"]))
+                         for row in readers["worst"])
+            return not readers["partial"] and rows == expected
+        wait_for(fetch, f"the readers {expected}", DEADLINE_S, 0.05)
+
+    def fail_jobs(self, count, choose_reason=lambda job: PAYLOAD_INVALID):
+        """Acknowledges so many deliveries with an error."""
+        worker = self.connect("$queue/@")
+        for _ in range(count):
+            job = worker.expect_publish()
+            worker.ack(PUBACK, job.packet_id, choose_reason(job))
+        worker.ping()
+        worker.disconnect()
+
 
 class CommonCases:
+    def test_a_read_starts_at_the_offset_of_a_delivery(self):
+        self.ctl("stream add @ @/# --partitions 3 --max-bytes 1MiB")
+        sent = self.publish(range(30))
+        reader = self.connect()
+        reader.subscribe(f"$stream/{self.name}@earliest", qos=1)
+        offsets = {}
+        for packet in (reader.expect_publish() for _ in sent):
+            offsets[packet.payload.decode()] = dict(packet.properties["user_property"])["ternmq-offset"]
+        partition = offsets["14"].split(":")[0]
+        neighbours = [payload for payload in sent if offsets[payload].startswith(f"{partition}:")]
+        skipped = neighbours[:neighbours.index("14")]
+        self.assertEqual(self.read(f"@ --from {offsets['14']}"), neighbours[len(skipped):])
+        messages, _ = self.read_pages(limit=4, **{"from": f"-1h,{offsets['14']}"})
+        self.assertEqual(decode_payloads(messages), [payload for payload in sent if payload not in skipped])
+        self.assertEqual(self.read(f"@ --from {partition}:1000"), [])
+        now = int(time.time())
+        self.assertEqual((self.read(f"@ --from {now - 600}"), self.read(f"@ --to {(now - 600) * 1000}")), (sent, []))
+        self.assertEqual(self.read(f"@ --from {now + 600}"), [])
+
+    def test_durable_readers_show_their_lag_and_losses(self):
+        self.ctl("stream add @ @/# --partitions 3 --max-bytes 1MiB")
+        self.connect("$stream/@").disconnect()
+        self.connect("$stream/@", client_id=f"{self.name}early", **DURABLE).disconnect()
+        self.await_readers(("@early", False, 0, 0))
+        self.publish(range(10))
+        self.await_readers(("@early", False, 10, 0))
+        self.ctl("stream purge @")
+        self.connect("$stream/@/#", client_id=f"{self.name}late", **DURABLE).disconnect()
+        self.publish(range(4))
+        self.await_readers(("@early", False, 4, 10), ("@late", False, 4, 0))
+        self.assertRegex(self.ctl("stream show @"), r"\nREADER .*\n@early +offline +4 +10 +\$stream/@\n@late +offline +4 +0 ")
+        reader = self.connect(client_id=f"{self.name}early", **DURABLE)
+        for _ in range(4):
+            reader.ack(PUBACK, reader.expect_publish().packet_id)
+        self.await_readers(("@early", True, 0, 10), ("@late", False, 4, 0))
+
+    def test_dead_letters_are_retried_and_deleted_by_topic_reason_and_offset(self):
+        def list_dead():
+            return {decode_payloads([each])[0]: each for each in self.call("GET", "/export/streams/@.dead")["messages"]}
+
+        def select(*payloads):
+            return ",".join(f"{dead[payload]['partition']}:{dead[payload]['offset']}" for payload in payloads)
+
+        self.ctl("queue add @ @/# --partitions 3 --max-bytes 1MiB --dead-letters-max-bytes 1MiB "
+                 "--retry-attempts 2 --retry-min 10ms")
+        self.publish(range(10))
+        times = [message["time"] for message in self.read_pages()[0]]
+        self.fail_jobs(13, lambda job: FAILED if job.payload in b"789" else PAYLOAD_INVALID)
+        self.await_info("/queues/@", dead_letters="10")
+        dead = list_dead()
+        self.assertEqual([(each["original_time"], each["attempts"], each["reason"]) for _, each in sorted(dead.items())],
+                         [(times[n], *((2, "failed") if n >= 7 else (1, "rejected"))) for n in range(10)])
+        self.assertRegex(self.ctl("stream read @.dead @/8"), f"ORIGINAL_TIME +ATTEMPTS .*\n.* @/8 +{times[8]} +2 +failed +8\n")
+        for line in ("discard @ --filter @/none", "retry @ --filter @/1 --reason failed", "discard @ --offsets 0:1000"):
+            self.assertIn("no dead letter of @ matches", self.ctl(f"queue {line}", 1))
+        self.assertEqual(self.ctl("queue retry @ --filter +/5"), "retried 1 dead letter\n")
+        self.assertEqual(self.ctl(f"queue discard @ --offsets {select('6', '8', '6', '5')}"), "discarded 2 dead letters\n")
+        self.assertEqual(self.ctl("queue discard @ --reason failed"), "discarded 2 dead letters\n")
+        self.assertEqual(self.call("POST", "/queues/@/retry", {"offsets": select("3"), "reason": "rejected"}),
+                         {"retried": "1", "remaining": "0", "expired": "0", "full": False})
+        self.assertCountEqual(list_dead(), "0124")
+        self.await_info("/queues/@", dead_letters="4", lag_messages="2")
+        worker = self.connect("$queue/@")
+        self.assertCountEqual([worker.expect_publish().payload for _ in range(2)], [b"3", b"5"])
+
     def test_a_stream_is_added_changed_purged_and_deleted(self):
         self.assertIn("added stream @\n", self.ctl("stream add @ @/# x/@ --partitions 4 --max-age 36h --max-bytes 2MiB"))
         self.publish(range(20))
@@ -183,7 +269,7 @@ class CommonCases:
 
     def test_a_full_stream_refuses_publishes(self):
         self.ctl("queue add @ @/# --max-bytes 4KiB --dead-letters-max-bytes 1MiB")
-        self.publish([0], size=5000)
+        self.publish([0, 1], size=2500)
         self.await_info("/queues/@", full=True)
         self.await_metric("ternmq_stream_full", 1, stream=self.name)
 
@@ -194,7 +280,7 @@ class CommonCases:
         self.assertIn("a matching stream is full", self.ctl("publish @/1 -q 1 -r -m x", code=1))
         self.call("GET", "/retained/@%2F1", status=404)
         self.await_metric("ternmq_messages_dropped_total", 1, reason="stream_full")
-        self.assertEqual(self.ctl("queue purge @"), "purged 1 message\n")
+        self.assertEqual(self.ctl("queue purge @"), "purged 2 messages\n")
         await_refusal("")
         self.ctl("publish @/1 -q 1 -m x")
 
@@ -220,9 +306,62 @@ class OneNode(CommonCases, StreamCase):
         self.assertLessEqual(message["expires_in_s"], 1000)
         self.assertRegex(self.ctl("stream read @"), r"Z +0:0 +@ +a\\x0a\\x1b\\xff\n$")
 
+    def test_a_mistyped_selection_changes_nothing(self):
+        self.ctl("queue add @ @/# --max-bytes 1MiB --dead-letters-max-bytes 1MiB")
+        self.publish([0])
+        self.fail_jobs(1)
+        self.await_info("/queues/@", dead_letters="1")
+        self.assertIn("to delete all, purge the stream @.dead", self.ctl("queue discard @", 1))
+        mistakes = {"filter": ["", "a/#/b"], "reason": ["", "e"], "topic": ["a"],
+                    "offsets": ["", "0", "1:0", "0:0,", "0:-1", "earliest", "0:0,latest", ",".join(["0:0"] * 101)]}
+        for action in ("retry", "discard"):
+            for field, values in mistakes.items():
+                for value in values:
+                    self.assertIn(field, self.call("POST", f"/queues/@/{action}", {field: value}, 400)["message"])
+            unset = subprocess.run([*self.make_command(f"queue {action} @ --filter"), ""], capture_output=True, check=False)
+            self.assertNotEqual(unset.returncode, 0)
+        self.await_info("/queues/@", dead_letters="1", lag_messages="0")
+
+    def test_a_retry_reports_expired_messages_and_a_full_queue(self):
+        self.ctl("queue add @ @/# --max-bytes 8KiB --dead-letters-max-bytes 1MiB")
+        self.connect().publish_acked(f"{self.name}/x", b"x", props={"message_expiry_interval": 1})
+        wait_for(lambda: not self.read("@"), "the expiry", DEADLINE_S, 0.1)
+        for _ in range(2):
+            self.publish(range(2), size=3000)
+            self.fail_jobs(2)
+            self.await_info("/queues/@", lag_messages="0", bytes="0")
+        self.await_info("/queues/@", dead_letters="5")
+        self.assertEqual(self.call("POST", "/queues/@/retry"), {"retried": "2", "expired": "1", "remaining": "2", "full": True})
+        self.assertRegex(self.ctl("queue retry @", 1), r"retried 0 dead letters; left out 1 expired message\n.*: 2; .* is full")
+        self.ctl("queue purge @")
+        self.assertEqual(self.ctl("queue retry @"), "retried 2 dead letters; left out 1 expired message\n")
+        self.assertEqual(self.ctl("queue discard @ --reason expired"), "discarded 1 dead letter\n")
+
+    def test_the_list_of_readers_says_when_it_is_cut(self):
+        self.nodes = [self.enterContext(BrokerProcess({"cluster.shards": 1}))]
+        self.ctl("stream add @ @/# --max-bytes 1MiB")
+        for _ in range(70):
+            self.connect(*(f"$stream/@/{number}" for number in range(16)), **DURABLE).disconnect()
+        wait_for(lambda: "these are the worst 100 of 1120 durable readers\n" in self.ctl("stream show @"), "all readers",
+                 DEADLINE_S, 0.1)
+
+    def test_a_shared_group_is_warned_of_the_history(self):
+        self.ctl("stream add @ @/# --max-bytes 1MiB")
+        self.connect("$share/@a/@/#", "$share/@b/@/#")
+        for line, warns in (("@a @/#", True), ("@b @/# --start latest", False), ("@c @/#", False)):
+            self.assertEqual("whole history" in self.ctl(f"queue add {line} --stream @ --dead-letters-max-bytes 1MiB"), warns)
+
+    def test_explain_names_a_refused_subscription(self):
+        self.ctl("queue add @ @/# --max-bytes 1MiB --dead-letters-max-bytes 1MiB")
+        self.connect(client_id=self.name).subscribe(f"$queue/{self.name}", qos=0)
+        for line in ("explain --client @", "explain --topic @/1 --to @"):
+            self.assertIn("subscription to $queue/@: a member of a queue needs QoS 1", self.ctl(line))
+
     def test_bad_input_names_its_cause(self):
         self.ctl("stream add @ @ --max-bytes 1MiB")
-        for line, code, cause in (("stream read @ a/#/b", 1, "filter: "), ("stream read @ --from yesterday", 1, "from: expected"),
+        for line, code, cause in (("stream read @ a/#/b", 1, "filter: "), ("stream read @ --to 0:0", 1, "to: expected"),
+                                  ("stream read @ --from yesterday", 1, "from: the start must be"),
+                                  ("stream read @ --from 1:0", 1, "a partition that the stream has"),
                                   ("stream read @ --to 1h", 1, "to: expected"),
                                   ("stream read @ --from -1h --to -2h", 1, "before from"),
                                   ("stream read none --follow", 1, "no stream named none"), ("stream purge none", 1, "no stream"),

@@ -74,6 +74,9 @@ class Streams(TenantCase):
             reader.disconnect()
         self.publish("a/2", self.ports)
         for tenant in self.ports:
+            readers = json.loads(self.ctl("-o json stream show log", tenant))["readers"]
+            self.assertEqual([readers["count"], *((row["client_id"], row["subscription"]) for row in readers["worst"])],
+                             [1, ("reader", "$stream/log@earliest/a/#")])
             self.connect(tenant, **DURABLE).expect_publish(tenant.encode(), topic="a/2")
             self.assertEqual(self.read("log", tenant), [(topic, "meter", tenant) for topic in ("a/1", "b/1", "a/2")])
             self.assertGreaterEqual(self.connect(tenant).subscribe("$stream/acme:log", qos=1).reasons[0], 0x80)
@@ -95,7 +98,8 @@ class Streams(TenantCase):
             letter = self.connect(tenant, "$stream/jobs.dead@earliest").expect_publish(tenant.encode(), topic="jobs/1")
             self.assertEqual(dict(letter.properties["user_property"])["ternmq-reason"], "rejected")
             self.assertEqual(self.read("jobs.dead", tenant), [("jobs/1", "meter", tenant)])
-            self.assertEqual(self.ctl("queue retry jobs", tenant), "retried 1 dead letter\n")
+            self.assertIn("no dead letter of jobs matches", self.ctl("queue discard jobs --filter jobs/2", tenant, code=1))
+            self.assertEqual(self.ctl("queue retry jobs --filter jobs/+", tenant), "retried 1 dead letter\n")
             worker.expect_publish(tenant.encode(), topic="jobs/1")
             shown = self.ctl("queue show jobs", tenant) + self.ctl("queue list", tenant)
             self.assertIn("worker", shown)

@@ -94,6 +94,20 @@ StreamGroupBuilder::Format MakeCountFormat(const std::string& field, const char*
   };
 }
 
+void AddDeadLetterCommands(StreamGroupBuilder& group, const char* retry_help,
+                           const char* reason_help) {
+  CLI::App& retry = group.AddCall("retry", retry_help, "POST", "/{name}/retry", &FormatRetry);
+  CLI::App& discard =
+      group.AddCall("discard", "Delete the dead letters that the options select", "POST",
+                    "/{name}/discard", MakeCountFormat("discarded", "dead letter"));
+  for (CLI::App* const command : {&retry, &discard}) {
+    group.AddKey(*command, "filter", "FILTER", "Only topics that match this filter");
+    group.AddKey(*command, "reason", "REASON", reason_help);
+    group.AddKey(*command, "offsets", "OFFSETS",
+                 "Only these, as 'stream read NAME.dead' shows them, such as 0:17,0:20");
+  }
+}
+
 void BuildStreamGroup(StreamGroupBuilder group) {
   using Filters = std::vector<std::string>;
   group.AddCall("list", "List streams, including those of queues and sinks, and dead letters",
@@ -102,8 +116,8 @@ void BuildStreamGroup(StreamGroupBuilder group) {
                                   "POST", "", "added");
   group.AddField<Filters>(add, "FILTER", "filters", "Topic filters, up to 16")->required();
   group.AddKey<std::uint32_t>(add, "partitions", "N", "Number of partitions; default: 1");
-  group.AddCall("show", "Show a stream with its partitions and consumers", "GET", "/{name}",
-                &FormatStreamDetails);
+  group.AddCall("show", "Show a stream with its partitions, consumers and durable readers", "GET",
+                "/{name}", &FormatStreamDetails);
   CLI::App& set =
       group.AddChange("set", "Change the given settings of a stream", "POST", "/{name}", "changed");
   group.AddField<Filters>(set, "--filter", "filters", "Replace all topic filters; may be repeated")
@@ -160,8 +174,8 @@ void BuildQueueGroup(StreamGroupBuilder group) {
                 "/{name}/purge", MakeCountFormat("purged", "message"));
   group.AddChange("delete", "Delete a queue, its dead letters, and its stream if it owns one",
                   "DELETE", "/{name}", "deleted");
-  group.AddCall("retry", "Offer a queue's dead letters again, to this queue only", "POST",
-                "/{name}/retry", MakeCountFormat("retried", "dead letter"));
+  AddDeadLetterCommands(group, "Offer all or the selected dead letters again, to this queue only",
+                        "Only this reason, such as rejected or ack_timeout");
 }
 
 void AddSinkTest(StreamGroupBuilder& group) {
@@ -204,14 +218,14 @@ void BuildSinkGroup(StreamGroupBuilder group) {
   group.AddChange("resume", "Let a paused sink write again", "POST", "/{name}/resume", "resumed");
   group.AddCall("skip", "Make a dead letter of the first message of each stuck partition", "POST",
                 "/{name}/skip", &FormatSinkSkip);
-  group.AddCall("retry", "Send a sink's dead letters again, out of order", "POST", "/{name}/retry",
-                MakeCountFormat("retried", "dead letter"));
+  AddDeadLetterCommands(group, "Send all or the selected dead letters again, out of order",
+                        "Only errors that contain this text");
   CLI::App& seek = group.AddCall("seek", "Rewind or advance a paused sink", "POST", "/{name}/seek",
                                  &FormatSinkSeek);
   group
       .AddField<std::string>(
           seek, "START", "start",
-          "earliest, latest, Unix microseconds, an RFC 3339 time or an age such as -1h")
+          "earliest, latest, a Unix time, an RFC 3339 time or an age such as -1h")
       ->required();
   group.AddChange(
       "delete",
@@ -225,7 +239,7 @@ void AddStreamCommands(CLI::App& app, const std::function<void(const PortCommand
   BuildStreamGroup({app, "stream",
                     "Create, inspect and read streams, which keep the history of topics", select});
   BuildQueueGroup(
-      {app, "queue", "Create and inspect work queues; retry their dead letters", select});
+      {app, "queue", "Create and inspect work queues; retry or delete their dead letters", select});
   BuildSinkGroup({app, "sink",
                   "Inspect, test, pause and rewind sinks, which write streams to other systems",
                   select});
@@ -239,9 +253,12 @@ void AddStreamCommands(CLI::App& app, const std::function<void(const PortCommand
   read.add_option("FILTER", arguments->filter, "Only topics that match this filter");
   read.add_option(
           "--from", arguments->from,
-          "earliest (default), latest, Unix microseconds, an RFC 3339 time or an age such as -1h")
+          "earliest (default), latest, a Unix time, an RFC 3339 time, an age such as -1h, or "
+          "PARTITION:OFFSET; in a list such as earliest,0:40,2:17 the time is for the other "
+          "partitions, which otherwise start at latest")
       ->type_name("START");
-  read.add_option("--to", arguments->to, "Only messages before this time, in the same forms")
+  read.add_option("--to", arguments->to,
+                  "Only messages before this time, in the same forms except offsets")
       ->type_name("END");
   read.add_flag("-f,--follow", arguments->follows,
                 "Wait for new messages, until END or an interrupt");

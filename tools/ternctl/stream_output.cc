@@ -61,6 +61,24 @@ std::string FormatStreamSection(const Json& rows, const std::vector<Column>& col
   return rows.empty() ? "" : "\n" + FormatStreamRows(rows, columns);
 }
 
+std::string FormatDurableReaders(const Json& readers) {
+  Json rows = readers.value("worst", Json::array());
+  for (Json& row : rows) row["state"] = row.value("connected", false) ? "connected" : "offline";
+  std::string text = FormatStreamSection(rows, {{"READER", "client_id"},
+                                                {"STATE", "state"},
+                                                {"LAG", "lag_messages"},
+                                                {"LOST", "lost"},
+                                                {"SUBSCRIPTION", "subscription"}});
+  if (const auto count = readers.value("count", std::size_t{0}); count > rows.size()) {
+    text += "these are the worst " + std::to_string(rows.size()) + " of " +
+            FormatCount(count, "durable reader") + "\n";
+  }
+  if (readers.value("partial", false)) {
+    text += "the durable readers are incomplete: a shard did not respond, or there are too many\n";
+  }
+  return text;
+}
+
 }  // namespace
 
 Answer CheckStreamResponse(const Json& response) {
@@ -71,7 +89,10 @@ Answer CheckStreamResponse(const Json& response) {
       return Failure("the figures are incomplete: a shard's leader did not respond");
   }
   if (const std::string remaining = response.value("remaining", "0"); remaining != "0") {
-    return Failure("dead letters that were not retried yet: " + remaining + "; repeat the command");
+    return Failure("dead letters that were not handled yet: " + remaining +
+                   (response.value("full", false)
+                        ? "; the stream is full, so repeat the command when its backlog is smaller"
+                        : "; repeat the command"));
   }
   if (const std::string error = response.value("target_error", ""); !error.empty()) {
     return Failure("node " + Shown(response.at("node")) +
@@ -109,11 +130,12 @@ std::string FormatStreamDetails(const Json& stream) {
                                                         {"BYTES", "bytes"},
                                                         {"NEXT_OFFSET", "next_offset"},
                                                         {"OLDEST", "oldest"}});
-  return text + FormatStreamSection(stream.at("consumers"), {{"CONSUMER", "name"},
-                                                             {"LAG", "lag_messages"},
-                                                             {"LAG_S", "lag_s"},
-                                                             {"LOST", "lost"},
-                                                             {"KIND", "kind"}});
+  text += FormatStreamSection(stream.at("consumers"), {{"CONSUMER", "name"},
+                                                       {"LAG", "lag_messages"},
+                                                       {"LAG_S", "lag_s"},
+                                                       {"LOST", "lost"},
+                                                       {"KIND", "kind"}});
+  return text + FormatDurableReaders(stream.value("readers", Json::object()));
 }
 
 std::string FormatQueueList(const Json& response) {
@@ -138,6 +160,12 @@ std::string FormatQueueDetails(const Json& queue) {
                                                        {"LAG_S", "lag_s"}});
   return text + FormatStreamSection(queue.at("members"),
                                     {{"MEMBER", "client_id"}, {"IN_FLIGHT", "in_flight"}});
+}
+
+std::string FormatRetry(const Json& response) {
+  const std::uint64_t expired = std::stoull(response.value("expired", "0"));
+  return "retried " + FormatCount(std::stoull(response.value("retried", "0")), "dead letter") +
+         (expired == 0 ? "" : "; left out " + FormatCount(expired, "expired message")) + "\n";
 }
 
 std::string FormatSinkList(const Json& response) {

@@ -15,6 +15,7 @@ namespace tern::ctl {
 [[nodiscard]] std::string FormatStreamDetails(const Json& stream);
 [[nodiscard]] std::string FormatQueueList(const Json& response);
 [[nodiscard]] std::string FormatQueueDetails(const Json& queue);
+[[nodiscard]] std::string FormatRetry(const Json& response);
 [[nodiscard]] std::string FormatSinkList(const Json& response);
 [[nodiscard]] std::string FormatSinkDetails(const Json& sink);
 [[nodiscard]] std::string FormatSinkTest(const Json& response);

@@ -34,7 +34,12 @@ std::vector<std::string> GetRecordCells(const Json& message, bool has_reason) {
   std::vector<std::string> cells{message.value("time", ""),
                                  Shown(message.at("partition")) + ":" + Shown(message.at("offset")),
                                  message.value("topic", "")};
-  if (has_reason) cells.push_back(message.value("reason", ""));
+  if (has_reason) {
+    const auto attempts = message.value("attempts", 0U);
+    cells.insert(cells.end(),
+                 {message.value("original_time", "-"),
+                  attempts == 0 ? "-" : std::to_string(attempts), message.value("reason", "")});
+  }
   cells.emplace_back(payload->begin(), payload->end());
   return cells;
 }
@@ -43,8 +48,10 @@ std::vector<std::string> GetRecordCells(const Json& message, bool has_reason) {
 
 Answer PrintStream(const AdminPort& port, const StreamReadArguments& arguments, Output output) {
   const bool has_reason = arguments.name.ends_with(".dead");
-  TextTable table = has_reason ? TextTable({"TIME", "OFFSET", "TOPIC", "REASON", "PAYLOAD"})
-                               : TextTable({"TIME", "OFFSET", "TOPIC", "PAYLOAD"});
+  TextTable table =
+      has_reason
+          ? TextTable({"TIME", "OFFSET", "TOPIC", "ORIGINAL_TIME", "ATTEMPTS", "REASON", "PAYLOAD"})
+          : TextTable({"TIME", "OFFSET", "TOPIC", "PAYLOAD"});
   // Without an end, a busy stream might never be read to its last page.
   const std::string to = arguments.to.empty() && !arguments.follows ? "latest" : arguments.to;
   std::string cursor;

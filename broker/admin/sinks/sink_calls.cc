@@ -8,6 +8,7 @@
 
 #include "broker/admin/sinks/sink_info.h"
 #include "broker/admin/sinks/sink_probe.h"
+#include "broker/admin/streams/dead_letters.h"
 #include "broker/admin/streams/definition_calls.h"
 #include "broker/admin/streams/stream_calls.h"
 #include "broker/admin/streams/stream_status.h"
@@ -117,9 +118,14 @@ class SinkService {
                                           " is not retrying a batch; see 'ternctl sink show'"};
   }
 
-  Outcome Retry(const Found& found, const v1::SinkName& /*request*/,
+  Outcome Retry(const Found& found, const v1::DeadLetterSelection& request,
                 v1::RetryQueueResponse& response) {
-    return RetryDeadLetters(node_, found.catalog, found.sink, response);
+    return RetryDeadLetters(node_, found.catalog, found.sink, request, response);
+  }
+
+  Outcome Discard(const Found& found, const v1::DeadLetterSelection& request,
+                  v1::DiscardResponse& response) {
+    return DiscardDeadLetters(node_, found.catalog, found.sink, request, response);
   }
 
   Outcome Seek(const Found& found, const v1::SeekSinkRequest& request, v1::SinkInfo& response) {
@@ -230,6 +236,7 @@ void AddSinkCalls(NodeCalls& node, Nodes* nodes, const sink::Sinks& sinks,
   SinkService::AddRoute(service, table, "ResumeSink", &SinkService::Resume);
   SinkService::AddRoute(service, table, "SkipSink", &SinkService::Skip);
   SinkService::AddRoute(service, table, "RetrySink", &SinkService::Retry);
+  SinkService::AddRoute(service, table, "DiscardSinkDeadLetters", &SinkService::Discard);
   SinkService::AddRoute(service, table, "SeekSink", &SinkService::Seek);
   SinkService::AddRoute(service, table, "DeleteSink", &SinkService::Delete);
 }

@@ -1,10 +1,12 @@
 tern_library(tern_admin_streams
   SOURCES
     backup_calls.cc
+    dead_letters.cc
     definition_calls.cc
     definition_files.cc
     definition_service.cc
     definition_warnings.cc
+    durable_readers.cc
     merged_page.cc
     shard_rpc.cc
     stream_calls.cc

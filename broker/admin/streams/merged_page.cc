@@ -132,6 +132,9 @@ struct MergeInput {
     shown.set_publisher(std::string(names.client_id));
     shown.set_user_name(std::string(names.user_name));
     shown.set_reason(std::string(head.reason));
+    if (!head.reason.empty())
+      *shown.mutable_original_time() = ShowRecordTime(head.GetOriginalTimeUs());
+    shown.set_attempts(head.details.attempts);
   }
 };
 

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "broker/admin/streams/dead_letters.h"
+#include "broker/admin/streams/durable_readers.h"
 #include "broker/admin/streams/merged_page.h"
 #include "broker/admin/streams/stream_status.h"
 
@@ -13,8 +15,6 @@ namespace tern::admin {
 namespace {
 
 namespace v1 = ternmq::admin::v1;
-
-constexpr auto kRetryTimeMax = std::chrono::seconds(3);
 
 Outcome ReportUnknownName(const char* kind, const std::string& name) {
   return {Outcome::Kind::kNotFound, std::string("there is no ") + kind + " named " + name};
@@ -65,7 +65,11 @@ Outcome GetStream(NodeCalls& node, const v1::StreamName& request, v1::StreamInfo
   const auto catalog = GetCatalog(node);
   const streams::Stream* const stream = catalog->FindStream(request.name());
   if (stream == nullptr) return ReportUnknownName("stream", request.name());
-  response = ShowStream(FetchStreamStatus(node, catalog, stream, kStreamStatusTimeout), *stream);
+  const StreamStatus status = FetchStreamStatus(node, catalog, stream, kStreamStatusTimeout);
+  response = ShowStream(status, *stream);
+  if (HasFormat13(node) && !response.partial()) {
+    *response.mutable_readers() = FetchDurableReaders(node, status, *stream);
+  }
   return {};
 }
 
@@ -107,43 +111,18 @@ Outcome PurgePartitions(NodeCalls& node, bool is_queue, const v1::StreamName& re
   return {};
 }
 
-Outcome RetryWorkQueue(NodeCalls& node, const v1::StreamName& request,
-                       v1::RetryQueueResponse& response) {
-  const auto catalog = GetCatalog(node);
-  const streams::Queue* const queue = FindWorkQueue(*catalog, request.name());
-  if (queue == nullptr) return ReportUnknownName("queue", request.name());
-  return RetryDeadLetters(node, catalog, *queue, response);
+template <typename Response>
+void AddDeadLetterCall(NodeCalls& node, CallTable& table, const char* method, auto* handle) {
+  table.Add<v1::DeadLetterSelection, Response>(
+      method, [&node, handle](const v1::DeadLetterSelection& request, Response& response) {
+        const auto catalog = GetCatalog(node);
+        const streams::Queue* const queue = FindWorkQueue(*catalog, request.name());
+        if (queue == nullptr) return ReportUnknownName("queue", request.name());
+        return handle(node, catalog, *queue, request, response);
+      });
 }
 
 }  // namespace
-
-Outcome RetryDeadLetters(NodeCalls& node, const std::shared_ptr<const streams::Catalog>& catalog,
-                         const streams::Queue& queue, v1::RetryQueueResponse& response) {
-  if (node.disk_full()) return {Outcome::Kind::kUnavailable, "cannot retry: the disk is full"};
-  const streams::Stream& dead = *catalog->FindStream(queue.dead_letters());
-  const v1::StreamInfo before = ShowStream(FetchStreamStatus(node, catalog, &dead), dead);
-  if (before.partial()) return TooSlow();
-  std::vector<streams::Call> calls;
-  for (const v1::StreamPartition& part : before.partitions()) {
-    if (part.messages() == 0) continue;
-    calls.push_back(
-        {0, part.shard(), streams::call::Retry{{queue.id, part.partition()}, part.next_offset()}});
-  }
-  const auto deadline = ScanClock::now() + kRetryTimeMax;
-  while (!calls.empty() && ScanClock::now() < deadline) {
-    const std::vector<streams::Call> sent = std::exchange(calls, {});
-    const std::vector<StreamReply> replies = CallShards(node, sent);
-    for (std::size_t i = 0; i < sent.size(); ++i) {
-      if (replies[i] == nullptr) return TooSlow();
-      response.set_retried(response.retried() + replies[i]->count);
-      if (!replies[i]->has_more) continue;
-      std::get<streams::call::Retry>(calls.emplace_back(sent[i]).body).from_offset =
-          replies[i]->next.offset;
-    }
-  }
-  if (!calls.empty()) response.set_remaining(before.messages() - response.retried());
-  return {};
-}
 
 void AddStreamCalls(NodeCalls& node, CallTable& table) {
   using std::bind_front;
@@ -159,8 +138,9 @@ void AddStreamCalls(NodeCalls& node, CallTable& table) {
       "PurgeStream", bind_front(&PurgePartitions, here, /*is_queue=*/false));
   table.Add<v1::StreamName, v1::PurgeResponse>(
       "PurgeQueue", bind_front(&PurgePartitions, here, /*is_queue=*/true));
-  table.Add<v1::StreamName, v1::RetryQueueResponse>("RetryQueue",
-                                                    bind_front(&RetryWorkQueue, here));
+  AddDeadLetterCall<v1::RetryQueueResponse>(node, table, "RetryQueue", &RetryDeadLetters);
+  AddDeadLetterCall<v1::DiscardResponse>(node, table, "DiscardQueueDeadLetters",
+                                         &DiscardDeadLetters);
   table.Add<v1::ReadStreamRequest, v1::ReadStreamResponse>("ReadStream",
                                                            bind_front(&ReadStream, here));
   for (Call& call : table.calls()) {

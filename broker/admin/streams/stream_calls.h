@@ -13,11 +13,6 @@ namespace tern::admin {
   return tenant.empty() || tenancy::SplitStream(name).tenant == tenant;
 }
 
-// Only the dead letters that exist now are retried, because one that fails again comes back.
-Outcome RetryDeadLetters(NodeCalls& node, const std::shared_ptr<const streams::Catalog>& catalog,
-                         const streams::Queue& queue,
-                         ternmq::admin::v1::RetryQueueResponse& response);
-
 // Describes all of streams.proto, but leaves out the handlers that change definitions.
 void AddStreamCalls(NodeCalls& node, CallTable& table);
 

@@ -18,6 +18,7 @@ struct StreamStatus {
   std::set<std::uint32_t> shards = {};
   std::map<streams::PartitionKey, streams::PartitionStatus> partitions = {};
   std::map<streams::PartitionKey, streams::QueueStatus> queues = {};
+  bool has_format_13 = true;  // in all of `shards`; only for FetchStreamStatus()
 
   // `reply` is to a call::Describe.
   void Add(std::uint32_t shard, const streams::Reply& reply);

@@ -23,7 +23,9 @@ StreamStatus FetchStreamStatus(NodeCalls& node, std::shared_ptr<const streams::C
   const std::vector<StreamReply> replies = CallShards(node, calls, timeout);
   StreamStatus status{std::move(catalog), session::ReadWallTimeUs()};
   for (std::size_t i = 0; i < calls.size(); ++i) {
-    if (replies[i] != nullptr) status.Add(calls[i].shard, *replies[i]);
+    if (replies[i] == nullptr) continue;
+    status.Add(calls[i].shard, *replies[i]);
+    status.has_format_13 = status.has_format_13 && replies[i]->age_clock_ms != 0;
   }
   return status;
 }
