@@ -105,6 +105,59 @@ class Streams(StreamsTest):
         self.call("DELETE", "/queues/jobs")
         browser.wait_for_texts(".empty", ["There is no work queue named jobs."])
 
+    def test_a_queue_is_added_and_its_dead_letters_are_selected(self):
+        browser = self.browser
+        self.log_in(WRITER)
+        self.go("streams")
+        browser.click("main button", "Add queue")
+        browser.fill("dialog", name="mail", filter="mail/#", max_bytes="much")
+        browser.press("Enter")
+        browser.wait_for_text("dialog .notice", "max_bytes")
+        browser.fill("dialog", max_bytes="1MiB")
+        self.confirm("Add queue")
+        self.addCleanup(self.call, "DELETE", "/queues/mail")
+        member = self.enterContext(RawClient(self.port, keepalive=0))
+        member.subscribe("$queue/mail", qos=1)
+        for topic in "abc":
+            self.publish(f"mail/{topic}", [topic])
+            member.ack(PUBACK, member.expect_publish().packet_id, 0x99)
+        self.wait_for_queue("mail", dead_letters=3)
+        browser.click("tbody a", "mail")
+        browser.wait_until(f"{MESSAGES} tr", lambda rows: re.search(r"mail/b .* 0:1 2\S+ \S+ 1 rejected", " ".join(rows)),
+                           "has the offset, the original time and the attempts")
+        browser.click("main button", "Delete dead letters")
+        browser.click("dialog button", "Delete")
+        browser.wait_for_text("dialog .notice", "select dead letters by")
+        browser.fill("dialog", offsets="0:1")
+        self.check_page("delete-dead-letters")
+        self.confirm("Delete")
+        browser.wait_for_texts(f"{MESSAGES} .preview", ["a", "c"])
+        browser.click("main button", "Retry dead letters")
+        browser.fill("dialog", filter="+/c")
+        self.confirm("Retry")
+        browser.wait_for_texts(f"{MESSAGES} .preview", ["a"])
+        member.expect_publish(b"c")
+
+    def test_a_stream_is_added_and_shows_what_a_reader_lost(self):
+        browser = self.browser
+        self.log_in(WRITER)
+        self.go("streams")
+        browser.click("main button", "Add stream")
+        browser.fill("dialog", name="audit-log", filters="log/a\nlog/b\n", partitions="1", max_bytes="1MiB")
+        self.confirm("Add stream")
+        self.addCleanup(self.call, "DELETE", "/streams/audit-log")
+        with RawClient(self.port, client_id=HOSTILE, props={"session_expiry_interval": 600}) as reader:
+            reader.subscribe("$stream/audit-log", qos=1)
+            reader.disconnect()
+        self.publish("log/a", numbers(2))
+        self.call("POST", "/streams/audit-log/purge")
+        self.publish("log/b", numbers(2, 5))
+        browser.click("tbody a", "audit-log")
+        browser.wait_for_text("tbody tr", f"{HOSTILE_SHOWN} losses $stream/audit-log offline 3 2")
+        self.check_page("readers")
+        browser.fill("main", **{"from": "0:3"})
+        browser.wait_for_texts(f"{MESSAGES} .preview", ["3", "4"])
+
     def test_a_stream_shows_its_size_consumers_and_messages_and_is_purged(self):
         browser = self.browser
         self.add_stream("plant.v2", filters=["plant/#", HOSTILE], partitions=2)
@@ -190,7 +243,7 @@ class Streams(StreamsTest):
         self.publish("secret/a", ["4711"])
         self.log_in(READER)
         for route, figure, buttons in (("streams/secret", "Messages 1", ["Purge"]),
-                                       ("queues/audit", "Lag 1 message", ["Retry dead letters", "Purge"])):
+                                       ("queues/audit", "Lag 1 message", ["Retry dead letters", "Delete dead letters", "Purge"])):
             self.go(route)
             self.browser.wait_for_text(".facts", figure)
             self.assertEqual(self.browser.texts("main button:disabled"), buttons)

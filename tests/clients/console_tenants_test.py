@@ -74,7 +74,7 @@ class Section(TenantsTest):
         browser.fill("dialog", name="a/b", max_connections="1", max_stored_bytes="much")
         browser.press("Enter")
         browser.wait_for_text("dialog .notice", "Stored bytes: expected a whole number")
-        browser.fill("dialog", max_stored_bytes="1536MiB")
+        browser.fill("dialog", max_stored_bytes="1,536MiB")
         browser.press("Enter")
         browser.wait_for_text("dialog .notice", "1 to 64 letters")
         self.check_page("tenant-form")

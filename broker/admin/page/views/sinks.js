@@ -10,8 +10,9 @@ import { livePanel } from '../lib/panel.js'
 import { linkTo } from '../lib/route.js'
 import { table } from '../lib/table.js'
 import { badge, card, facts, meter, muted, name, notice, pageHeader, sinkLink, streamLink } from '../lib/widgets.js'
+import { listDeadLetterActions } from './stream-forms.js'
 import { createMessagesCard } from './stream-messages.js'
-import { LAG_COLUMNS, POLL_MS, countColumn, hideIfPartial, makeRetryAction, renderWait, showItem } from './streams.js'
+import { LAG_COLUMNS, POLL_MS, countColumn, hideIfPartial, renderWait, showItem } from './streams.js'
 
 const CHARTED_S = 900
 const TONES = { running: 'good', retrying: 'bad', blocked: 'bad', paused: 'warn', unknown: 'warn' }
@@ -116,7 +117,8 @@ export function showSink (view) {
     render: renderSink,
     onLoad: (sink) => charts.add(sink ? [sink] : []),
     listActions: (sink) => [
-      makeRetryAction(makeUrl('retry'), sink, 'They are sent to the target again, out of order.'),
+      ...listDeadLetterActions(makeUrl, sink,
+        { reasonHint: 'A part of the error.', retryText: 'They are sent to the target again, out of order.' }),
       sink.paused
         ? makeAction('Resume', 'It continues from its position.')
         : makeAction('Pause', 'Messages wait in its stream, until that is full.')]

@@ -1,5 +1,5 @@
 // The list of streams and work queues, and the page of each.
-import { find, get, path, post } from '../lib/api.js'
+import { find, get, isConfined, path, post } from '../lib/api.js'
 import { confirmAction, showToast } from '../lib/dialog.js'
 import { h } from '../lib/dom.js'
 import { UNKNOWN, formatBytes, formatCount, formatDateTime, formatDuration, pluralize } from '../lib/format.js'
@@ -10,6 +10,7 @@ import {
   actionButton, badge, card, clientLink, emptyState, facts, fullName, meter, muted, name, notice, pageHeader, queueLink,
   sinkLink, streamLink
 } from '../lib/widgets.js'
+import { addQueue, addStream, listDeadLetterActions } from './stream-forms.js'
 import { createMessagesCard } from './stream-messages.js'
 
 export const POLL_MS = 2000
@@ -60,7 +61,21 @@ function renderLists ([{ streams }, { queues }]) {
 
 export function showStreams ({ signal }) {
   const load = (attempt) => Promise.all([get('/streams', {}, attempt), get('/queues', {}, attempt)])
-  return [pageHeader('Streams'), livePanel({ signal, load, render: renderLists }).element]
+  const panel = livePanel({ signal, load, render: renderLists })
+  const addButton = (label, add) => !isConfined() && actionButton(label, async () => { if (await add()) panel.refresh() })
+  return [pageHeader('Streams', addButton('Add stream', addStream), addButton('Add queue', addQueue)), panel.element]
+}
+
+function renderReaders ({ worst, count, partial }) {
+  return (count > 0 || partial) && card('Durable readers',
+    table([
+      { title: 'Client', cell: (reader) => [clientLink(reader.client_id), reader.lost > 0 && [' ', badge('bad', 'losses')]] },
+      { title: 'Subscription', wide: true, cell: (reader) => name(reader.subscription) },
+      { title: 'State', cell: (reader) => reader.connected ? 'connected' : 'offline' },
+      countColumn('Lag', 'lag_messages'), countColumn('Lost', 'lost')
+    ], worst, { empty: 'None was found.' }),
+    count > worst.length && muted(`Showing the worst ${formatCount(worst.length)} of ${formatCount(count)}.`),
+    partial && notice('warn', h('strong', {}, 'Incomplete. '), 'A shard did not respond, or there are too many readers.'))
 }
 
 function renderStream (stream) {
@@ -86,6 +101,7 @@ function renderStream (stream) {
       { title: 'Queue or sink', cell: (consumer) => (consumer.kind === 'sink' ? sinkLink : queueLink)(consumer.name) },
       ...LAG_COLUMNS, countColumn('Lost', 'lost')
     ], stream.consumers)),
+    stream.readers && renderReaders(stream.readers),
     stream.partitions.length > 1 && card('Partitions', table([
       { title: 'Partition', cell: (partition) => [partition.partition, renderBadges(partition)] },
       { title: 'Shard', cell: (partition) => partition.shard },
@@ -175,15 +191,6 @@ export function showStream (view) {
   })
 }
 
-export function makeRetryAction (url, consumer, ...text) {
-  async function run () {
-    const { retried, remaining } = await post(url)
-    showToast(`Retrying ${pluralize(retried, 'message')}.`, remaining > 0 && ` Repeat this for ${formatCount(remaining)} more.`)
-  }
-  const confirm = () => confirmAction({ title: 'Retry all dead letters?', text, action: 'Retry', run })
-  return ['Retry dead letters', confirm, { disabled: Number(consumer.dead_letters) === 0 }]
-}
-
 export function showQueue (view) {
   const purge = () => confirmPurge(path`/queues/${view.name}/purge`,
     'The unfinished messages of ', name(view.name), ' are discarded. Its dead letters stay.')
@@ -193,8 +200,10 @@ export function showQueue (view) {
     messages: createMessagesCard('Dead letters', `${view.name}.dead`, view),
     render: renderQueue,
     listActions: (queue) => [
-      makeRetryAction(path`/queues/${view.name}/retry`, queue,
-        'They are offered to the members of ', name(view.name), ' again, and to nobody else.'),
+      ...listDeadLetterActions((action) => path`/queues/${view.name}/${action}`, queue, {
+        reasonHint: 'rejected, failed, too_large, ack_timeout, connection_lost or expired.',
+        retryText: ['They are offered to the members of ', name(view.name), ' again, and to nobody else.']
+      }),
       ['Purge', purge, { class: 'danger' }]]
   })
 }

@@ -56,7 +56,7 @@ function formatQuota (value, { isSize }) {
 }
 
 function parseQuota (text, { title, isSize }) {
-  const [, digits, unit = ''] = /^(\d+) *([KMGT]iB)?$/.exec(text || '0') ?? []
+  const [, digits, unit = ''] = /^(\d+) *([KMGT]iB)?$/.exec(text.replace(/(?<=\d),(?=\d{3}(?!\d))/g, '') || '0') ?? []
   if (!digits || (unit && !isSize)) {
     throw new Error(`${title}: expected a whole number${isSize ? ', which may end in KiB, MiB, GiB or TiB' : ''}.`)
   }
