@@ -68,7 +68,10 @@ class StreamContents(Contents):
         for queue, prefix in ((f"{name}-audit", name), (f"{name}-jobs", f"jobs/{name}")):
             self._work(queue)
             self.publish_all(prefix, range(READ, RECORDS))
+        # From data format 13 on, a dead letter has its attempts and its message's expiry.
+        has_details = bool(self.get(f"/export/streams/{name}-jobs.dead")["messages"][0].get("attempts"))
         return {"definitions": self._get_definitions(name), "id": self.get(f"/streams/{name}")["id"],
+                "retry_keeps_expiry": has_details,
                 "records": {stream: self.read(stream) for stream in (name, f"{name}-audit.dead", f"{name}-jobs.dead")}}
 
     def _work(self, queue):
@@ -116,7 +119,8 @@ class StreamContents(Contents):
                 for job, packet in jobs.items():
                     test.assertEqual(packet.payload, make_payload(packet.topic))
                     test.assertEqual(packet.properties["correlation_data"], make_properties(packet.topic)["correlation_data"])
-                    test.assertEqual("message_expiry_interval" in packet.properties, job != "1")  # Dead letters lose it.
+                    test.assertEqual("message_expiry_interval" in packet.properties,
+                                     job != "1" or manifest.get("retry_keeps_expiry", False))
                     worker.ack(PUBACK, packet.packet_id)
                 self.await_queue(queue, lag_messages=0, lost=0, dead_letters=1)
         with self.connect(f"{name}-reader", clean=False, props=DURABLE) as reader:

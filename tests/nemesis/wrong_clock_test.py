@@ -1,4 +1,5 @@
-"""A node whose time of day is wrong. It serves as any other; only certificates and tokens care, and message expiry after a restart."""
+"""A node whose time of day is wrong. It serves as any other; only certificates and tokens care,
+and the ages of messages and streams."""
 
 import os
 import sys
@@ -12,6 +13,7 @@ sys.path[:0] = [TESTS, os.path.join(TESTS, "integration")]
 from credentials_test import SECRET, claims, hs256, token  # noqa: E402
 from jumping_clock import JumpingClock  # noqa: E402
 from raw_client import RawClient  # noqa: E402
+from support.admin_port import ask  # noqa: E402
 from support.broker_process import BrokerProcess, wait_for  # noqa: E402
 from support.certificates import Authority  # noqa: E402
 from support.cluster import Cluster, are_leaders_spread  # noqa: E402
@@ -86,6 +88,52 @@ class WrongClockTest(unittest.TestCase):
         moment.expect_closed(0x87)
         hour.expect_closed(0x87, deadline_s=20)
         day.ping()
+
+
+class StreamTimeTest(unittest.TestCase):
+    def start(self, max_age):
+        node = BrokerProcess()
+        clock = clock_of(node)
+        self.enterContext(node)
+        stream = {"name": "s", "filters": ["+"], "max_bytes": "1MiB", "max_age": max_age}
+        self.assertEqual(ask(node, "POST", "/streams", stream)[0], 200)
+        return node, clock
+
+    def test_max_age_counts_downtime(self):
+        node, clock = self.start("1h")
+        for topic, offset_s in (("old", 2400), ("young", 4800)):
+            with RawClient(node.port) as client:
+                client.publish_acked(topic, b"")
+            node.stop()
+            clock.set(offset_s)
+            node.start_again().await_ready(60)
+        wait_for(lambda: [each["topic"] for each in ask(node, "GET", "/export/streams/s")[1]["messages"]] == ["young"],
+                 "the deletion of the older message", 30)
+
+    def test_a_read_by_time_works_on_both_sides_of_a_clock_jump(self):
+        node, clock = self.start("never")
+        client = self.enterContext(RawClient(node.port, keepalive=0))
+        for topic, offset_s in (("before", 0), ("wrong", WRONG_S), ("after", 0), ("last", 0)):
+            clock.set(offset_s)
+            client.publish_acked(topic, b"")
+
+        def read(query):
+            messages, page = [], {"next": ""}
+            while True:
+                status, page, _ = ask(node, "GET", f"/export/streams/s?{query}&limit=1&cursor={page['next']}")
+                self.assertEqual(status, 200, page)
+                messages += page["messages"]
+                if not page["next"]:
+                    return {message["topic"]: message["time"] for message in messages}
+
+        times = read("to=latest")
+        self.assertEqual(list(times), ["before", "wrong", "after", "last"])
+        self.assertEqual(max(times, key=times.get), "wrong")
+        for query, topics in ((f"to={times['after']}", ["before"]), (f"to={times['last']}", ["before", "after"]),
+                              (f"from={times['after']}&to={times['last']}", ["after"]),
+                              (f"from={times['last']}&to={int(time.time()) + 3600}", ["last"]),
+                              ("from=-1h", list(times)), (f"from={times['wrong']}", ["wrong"])):
+            self.assertEqual(list(read(query)), topics, query)
 
 
 class MessageExpiryTest(unittest.TestCase):

@@ -5,13 +5,14 @@ import pathlib
 import shutil
 import sys
 import tempfile
+import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "integration"), str(HERE.parent / "compat")]
 
 from harness import OwnBrokerTest, main, wait_for  # noqa: E402
 from backup_test import Leaderless  # noqa: E402
-from contents import DEADLINE_S, SETTINGS  # noqa: E402
+from contents import DEADLINE_S, DURABLE, SETTINGS  # noqa: E402
 from lost_quorum_test import CONFIRM, force_new_cluster, get_name, is_replicated  # noqa: E402
 from members_test import await_keepers  # noqa: E402
 from raw_client import PUBACK  # noqa: E402
@@ -122,6 +123,59 @@ class Backup(StreamCase):
             self.ctl(proxy, "backup")
         self.assertCountEqual([(record["stream"], record["message"]["topic"]) for record in self.read_lines("record")],
                               [("jobs.dead", "jobs/dies"), ("jobs.dead", "jobs/retried"), ("jobs", "jobs/stays")])
+
+    def test_a_kept_job_and_the_details_of_dead_letters_are_restored(self):
+        source, contents = self.start_node(queue={**JOBS, "max_bytes": "32KiB"})
+        worker = contents.join("$queue/jobs")
+        with contents.connect("source") as publisher:
+            for name, expiry_s in (("open", 1000), ("lasting", 1000), ("brief", 2)):
+                publisher.publish_acked(f"jobs/{name}", b"x", props={"message_expiry_interval": expiry_s})
+                job = worker.expect_publish()
+                if name != "open":
+                    worker.ack(PUBACK, job.packet_id, REJECT)
+            expired_at = time.monotonic() + 2.1
+            for _ in range(20):
+                publisher.publish_acked("jobs/done", bytes(1000))
+                worker.ack(PUBACK, worker.expect_publish().packet_id)
+        contents.await_queue("jobs", lag_messages=1, dead_letters=2)
+        wait_for(lambda: contents.get("/streams/jobs")["partitions"][0]["first_offset"] != "0", "the trim", DEADLINE_S)
+        time.sleep(max(0, expired_at - time.monotonic()))
+        self.ctl(source, "backup")
+
+        def list_dead(holder):
+            return [[each[key] for key in ("topic", "time", "original_time", "attempts")]
+                    for each in holder.get("/export/streams/jobs.dead")["messages"]]
+
+        target, restored = self.start_node()
+        self.ctl(target, "restore")
+        restored.await_queue("jobs", lag_messages=1, dead_letters=2)
+        self.assertEqual(list_dead(restored), list_dead(contents))
+        self.assertEqual([letter[-1] for letter in list_dead(restored)], [1, 1])
+        retry = ask(target, "POST", "/queues/jobs/retry")[1]
+        self.assertEqual((retry["retried"], retry["expired"]), ("1", "1"))
+        jobs = take(restored.join("$queue/jobs"), 2)
+        self.assertCountEqual(jobs, ["open", "lasting"])
+        for job in jobs.values():
+            self.assertIn(job.properties["message_expiry_interval"], range(800, 1001))
+
+    def test_a_reader_resumes_also_in_a_partition_that_was_in_the_future(self):
+        source, contents = self.start_node()
+        for name, ahead_s in (("plain", -60), ("future", 10**8)):
+            contents.post("/streams", {"name": name, "filters": [f"{name}/#"], **LIMITS})
+            record = {"time_us": int((time.time() + ahead_s) * 1e6), "message": {"topic": f"{name}/first"}}
+            contents.post("/import/records", {"stream": name, "records": [record]})
+            contents.publish_all(name, "ab")
+            contents.join(f"$stream/{name}", name, props=DURABLE).disconnect()
+            contents.publish_all(name, "cd")
+        self.ctl(source, "backup", "--history")
+        target, restored = self.start_node()
+        self.ctl(target, "restore")
+        for name in ("plain", "future"):
+            self.assertEqual(restored.read(name), contents.read(name))
+            readers = restored.get(f"/streams/{name}")["readers"]
+            self.assertEqual((readers["partial"], [row["lag_messages"] for row in readers["worst"]]), (False, ["2"]))
+            restored.publish_all(name, "e")
+            self.assertEqual(list(take(restored.connect(name, clean=False, props=DURABLE), 3)), list("cde"))
 
     def test_many_pages_and_what_does_not_fit(self):
         source, contents = self.start_node(queue=JOBS)
