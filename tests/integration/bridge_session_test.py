@@ -48,12 +48,12 @@ class RemoteQueueTest(BridgeCase):
         remote = self.start_ternmq()
         self.assertEqual(ask(remote, "POST", "/queues", {"name": "other", "filter": "other", "max_bytes": "1MiB"})[0], 200)
         local = self.start_connected(make_bridge(remote.port, make_rule("$queue/jobs", "in")))
-        self.assertIn("refused the filter", ask(local, "GET", f"/bridges/{NAME}")[1]["last_error"])
+        self.assertIn("refused the filter", ask(local, "GET", f"/bridges/{NAME}")[1]["bridge"]["last_error"])
         worker = self.connect(local, "jobs/#", qos=1)
         self.assertEqual(ask(remote, "POST", "/queues", {"name": "jobs", "filter": "jobs/#", "max_bytes": "1MiB"})[0], 200)
         self.publish(remote, "jobs/a", *make_payloads(20))
         self.assertEqual(worker.read_payloads(20), make_payloads(20))
-        wait_for(lambda: not ask(local, "GET", f"/bridges/{NAME}")[1]["last_error"], "the error to end")
+        wait_for(lambda: not ask(local, "GET", f"/bridges/{NAME}")[1]["bridge"]["last_error"], "the error to end")
 
 
 class DiscardingQueueTest(BridgeCase):
