@@ -176,6 +176,7 @@ void Bridge::OnRemoteSubscribed(std::string refusal) {
 
 void Bridge::OnRefusalEnded() {
   if (status_.last_error == std::exchange(refusal_, {})) status_.last_error.clear();
+  monitor_->SetStatus(status_);
   log::Info("bridge subscribed", {{"bridge", definition_.name}});
 }
 
