@@ -5,6 +5,7 @@ add_library(cluster_sim_lib STATIC scenario_placement.cc actor.cc bridge_checker
   scenario_upgrade.cc rewritten_log.cc scenario_limits.cc scenario_lives.cc scenario_messages.cc scenario_owners.cc scenario_stalls.cc scenario_states.cc scene.cc unrepaired.cc
   scenario_retained.cc scenario_routes.cc scenario_slow_disks.cc)
 target_sources(cluster_sim_lib PRIVATE stream_checker.cc stream_consumer.cc stream_faults.cc stream_plan.cc
+  retention_checker.cc retention_run.cc stream_auditor.cc
   canary.cc lasting_faults.cc liveness_checker.cc retained_watch_link.cc tenant_checker.cc tenant_rig.cc wide_plan.cc work_count.cc)
 target_link_libraries(cluster_sim_lib PUBLIC tern_options mqtt_sim_lib tern_node disk_testing peer_testing)
 
@@ -27,6 +28,10 @@ if(NOT TERN_SANITIZE)
   add_test(NAME cluster_sim.workers_scenarios COMMAND cluster_sim --workers --scenario all)
   add_test(NAME cluster_sim.workers COMMAND cluster_sim --workers --brief --seeds 201 60)
   add_test(NAME cluster_sim.streams COMMAND cluster_sim --streams --brief --seeds 301 20)
+  add_test(NAME cluster_sim.retention_rolling COMMAND cluster_sim --retention --rolling --brief --seeds 11 6)
+  add_test(NAME cluster_sim.lasting_queues COMMAND cluster_sim --streams --lasting --seeds 1 5)
+  add_test(NAME cluster_sim.room_unannounced COMMAND cluster_sim --lasting --fault room-unannounced --seed 1)
+  set_tests_properties(cluster_sim.retention_rolling cluster_sim.lasting_queues PROPERTIES LABELS "unit" TIMEOUT 600)
   add_test(NAME cluster_sim.tenants COMMAND cluster_sim --tenants --presence --seeds 401 10)
   set_tests_properties(cluster_sim.tenants cluster_sim.upgrading cluster_sim.streams cluster_sim.workers_scenarios cluster_sim.workers
     cluster_sim.rolling PROPERTIES LABELS "unit" TIMEOUT 600)
@@ -45,7 +50,7 @@ if(NOT TERN_SANITIZE)
     set_tests_properties(cluster_sim.unsteady_link.${seed} PROPERTIES LABELS "unit" TIMEOUT 600)
   endforeach()
   set_tests_properties(cluster_sim.lasting cluster_sim.hung_at_start cluster_sim.cut_links PROPERTIES LABELS "unit" TIMEOUT 600)
-  set_tests_properties(cluster_sim.down_unreported cluster_sim.no_serving_set PROPERTIES LABELS "unit" TIMEOUT 300
+  set_tests_properties(cluster_sim.down_unreported cluster_sim.no_serving_set cluster_sim.room_unannounced PROPERTIES LABELS "unit" TIMEOUT 300
     PASS_REGULAR_EXPRESSION "G14 no progress")
   add_test(NAME cluster_sim.link_patterns COMMAND cluster_sim --link-patterns --seeds 0 1296)
   set_tests_properties(cluster_sim.link_patterns PROPERTIES LABELS "unit;long" TIMEOUT 1800)

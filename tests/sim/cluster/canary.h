@@ -4,10 +4,15 @@
 
 #include <cstddef>
 #include <string>
+#include <string_view>
 
 #include "tests/sim/mqtt/wire.h"
 
 namespace tern::sim::cluster {
+
+[[nodiscard]] inline std::string NameCanaryQueue(std::size_t place) {
+  return "canary-queue-" + std::to_string(place);
+}
 
 class Canary {
  public:
@@ -16,15 +21,21 @@ class Canary {
   // Creates a durable session that gets what canaries publish.
   void Subscribe(const std::string& client_id);
   void Publish(const std::string& client_id, std::size_t payload_bytes);
-  // Returns true when the acknowledgement has come.
+  // Joins the queue, publishes a job, and finishes jobs until it has got that one.
+  void Work(const std::string& client_id, const std::string& queue, const std::string& topic);
+  // Returns true when the acknowledgement or the job has come.
   [[nodiscard]] bool Poll();
   [[nodiscard]] bool is_connected() const { return is_connected_; }
   [[nodiscard]] bool is_closed() const { return wire_.over(); }
 
  private:
   void Connect(const std::string& client_id, bool is_durable);
+  void SendSubscribe(std::string_view filter);
+  void SendPublish(std::string_view topic, std::string_view payload);
+  [[nodiscard]] bool FinishJob(const tern::mqtt::Frame& frame);
 
   mqtt::Wire wire_;
+  std::string job_;  // its payload; empty unless it works
   bool is_connected_ = false;
 };
 

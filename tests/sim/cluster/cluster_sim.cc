@@ -14,6 +14,7 @@
 //   --chunked: brief runs with chunked bodies and a wide fan-out
 //   --wide: any of these with 3 to 9 nodes and up to 16 shards
 //   --streams: any of these with a stream, queues and their consumers; not with --upgrading
+//   --retention: what --streams adds to every third seed: low limits, an operator, jumping clocks
 //   --tenants: the same clients in two tenants and globally; not with --streams or --upgrading
 //   --few-shards: at most 4 shards, which makes a wide run faster
 //   --upgrading: in mid-run all nodes are killed, and convert the data of an older release
@@ -49,6 +50,7 @@ bool threads = false;
 Plan (*draw)(std::uint64_t) = &Plan::Draw;
 bool wide = false;
 bool has_streams = false;
+bool has_retention = false;
 bool has_tenants = false;
 bool has_few_shards = false;
 bool is_rolling = false;
@@ -62,6 +64,9 @@ Plan PlanOf(std::uint64_t seed, Fault fault) {
   if (is_rolling) plan = AddRollingUpgrade(plan);
   plan.fault = fault;
   if (workers) plan = AddWorkers(plan, threads);
+  if (!threads && (has_retention || (has_streams && seed % 3 == 0) || IsRetentionFault(fault))) {
+    return AddRetention(plan);
+  }
   if (has_streams || IsStreamFault(fault)) return AddStreams(plan);
   if (has_tenants || IsTenantFault(fault)) return AddTenants(plan);
   return upgrading || fault == Fault::kUpgradePicksUnread ? AddUpgrade(plan) : plan;
@@ -140,8 +145,9 @@ int Main(int argc, char** argv) {
       draw = &Plan::DrawMoving;
     } else if (word == "--wide") {
       wide = true;
-    } else if (word == "--streams") {
+    } else if (word == "--streams" || word == "--retention") {
       has_streams = true;
+      has_retention = has_retention || word == "--retention";
     } else if (word == "--tenants") {
       has_tenants = true;
     } else if (word == "--rolling") {

@@ -62,6 +62,11 @@ enum class Fault : std::uint8_t {
   kExtraAttempt,       // a job gets one attempt too many
   kAckTimeoutEarly,    // a job is taken from its member before the timeout
   kTopicOrderIgnored,  // a queue gives out several jobs of a topic
+  kRoomUnannounced,    // a member never asks for jobs
+  // Streams with limits.
+  kKeepSkipped,      // an open job holds back the finished records behind it
+  kKeepTrims,        // or is trimmed with them
+  kRetryUnfiltered,  // an operator's selection of dead letters is ignored
   // Bridges.
   kBridgePlainClaim,     // a bridge's claim takes the session over from any node
   kBridgeAcksEarly,      // an inbound QoS 1 message is acknowledged before it is committed
@@ -102,7 +107,7 @@ enum class Fault : std::uint8_t {
 inline constexpr Fault kFirstPlacementFault = Fault::kNoRepair;
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 69> kFaultNames = {
+inline constexpr std::array<std::string_view, 73> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -147,6 +152,10 @@ inline constexpr std::array<std::string_view, 69> kFaultNames = {
     "extra-attempt",
     "ack-timeout-early",
     "topic-order-ignored",
+    "room-unannounced",
+    "keep-skipped",
+    "keep-trims",
+    "retry-unfiltered",
     "bridge-plain-claim",
     "bridge-acks-early",
     "bridge-clean-start",
@@ -180,6 +189,10 @@ inline constexpr std::array<std::string_view, 69> kFaultNames = {
 
 [[nodiscard]] constexpr bool IsStreamFault(Fault fault) {
   return fault >= Fault::kAppendDropped && fault < kFirstBridgeFault;
+}
+
+[[nodiscard]] constexpr bool IsRetentionFault(Fault fault) {
+  return fault >= Fault::kKeepSkipped && fault < kFirstBridgeFault;
 }
 
 [[nodiscard]] constexpr std::string_view Name(Fault fault) {

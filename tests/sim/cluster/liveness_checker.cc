@@ -183,8 +183,11 @@ std::string LivenessChecker::RunCanaries(const LastingFaults& faults) {
     return std::to_string((time - start) / kMillisecond) + " ms after the faults began";
   };
   std::vector<bool> was_faulty(faults.links.size());
-  std::vector<Watch> watches(count());
-  for (Watch& watch : watches) watch.since = start;
+  std::vector<Watch> watches(options().each.streams.revision != 0 ? 2 * count() : count());
+  for (std::size_t number = 0; number < watches.size(); ++number) {
+    watches[number].is_worker = number >= count();
+    watches[number].since = start;
+  }
   for (; now_ < start + terms.deadline + terms.watched; Step()) {
     for (std::size_t number = 0; number < faults.links.size(); ++number) {
       const LinkFault& fault = faults.links[number];
@@ -194,13 +197,16 @@ std::string LivenessChecker::RunCanaries(const LastingFaults& faults) {
     }
     const bool is_due = now_ >= start + terms.deadline;
     bool is_any_ready = false;
-    for (std::size_t place = 0; place < count(); ++place) {
-      Watch& watch = watches[place];
+    for (std::size_t number = 0; number < watches.size(); ++number) {
+      const std::size_t place = number % count();
+      Watch& watch = watches[number];
       TurnCanary(place, watch, terms.payload_bytes);
       is_any_ready = is_any_ready || IsReady(place);
-      if (!is_due || now_ <= watch.since + terms.patience) continue;
+      // A job takes as long again after its publish.
+      if (!is_due || now_ <= watch.since + terms.patience * (watch.is_worker ? 2 : 1)) continue;
+      const char* const awaited = watch.is_worker ? "job" : "PUBACK";
       return NameOf(place) + " is ready, but owes a " +
-             (watch.canary && watch.canary->is_connected() ? "PUBACK" : "CONNACK") + " since " +
+             (watch.canary && watch.canary->is_connected() ? awaited : "CONNACK") + " since " +
              format_time(watch.since);
     }
     if (is_due && !is_any_ready) return "no node is ready " + format_time(now_);
@@ -216,8 +222,11 @@ void LivenessChecker::TurnCanary(std::size_t place, Watch& watch, std::size_t pa
     watch.canary.reset();
     watch.since = now_ + kCanaryPause;
   } else if (watch.canary ? watch.canary->is_closed() : now_ >= watch.since) {
-    watch.canary.emplace(At(place)->Open())
-        .Publish("canary-" + std::to_string(++canaries_), payload_bytes);
+    Canary& canary = watch.canary.emplace(At(place)->Open());
+    const std::string id = "canary-" + std::to_string(++canaries_);
+    if (!watch.is_worker) return canary.Publish(id, payload_bytes);
+    const std::string queue = NameCanaryQueue(place);
+    canary.Work(id, queue, queue + "/" + std::to_string(draws_.Below(8)));
   }
 }
 

@@ -1,6 +1,7 @@
 // Checks G14. It heals only a core of the cluster, leaves the other nodes and links faulty, and
 // sends one canary after the other to every node that is ready. From the deadline on, some node
-// must be ready, and no canary may wait for long.
+// must be ready, and no canary may wait for long. In a run with streams, each node also has a
+// queue, whose canaries join it and wait for the job that they publish.
 #pragma once
 
 #include <memory>
@@ -30,6 +31,7 @@ class LivenessChecker : public Nodes {
  private:
   struct Watch {
     std::optional<Canary> canary;
+    bool is_worker = false;
     Micros since = 0;  // when the node was last unready, or its first unanswered canary was due
   };
 

@@ -14,6 +14,7 @@
 #include "cluster/raft/describe.h"
 #include "storage/base/check.h"
 #include "storage/base/log.h"
+#include "tests/sim/cluster/stream_auditor.h"
 #include "tests/sim/cluster/stream_faults.h"
 #include "tests/sim/cluster/tenant_rig.h"
 #include "tests/sim/mqtt/sockets.h"
@@ -39,6 +40,17 @@ std::uint64_t FreshClock() noexcept {
   const std::uint64_t now_ms = mqtt::VirtualClockMs();
   if (const auto meanwhile = std::exchange(at_next_look, nullptr)) meanwhile();
   return now_ms;
+}
+
+std::int64_t turn_clock_error_ms = 0;  // of the node whose shard loop has its turn
+
+std::int64_t ReadWallOffsetMs() {
+  constexpr std::int64_t kJune2025Ms = 1'750'000'000'000;
+  return kJune2025Ms + turn_clock_error_ms;
+}
+
+std::uint64_t ReadWallClockUs() {
+  return mqtt::VirtualClockNs() / 1000 + static_cast<std::uint64_t>(ReadWallOffsetMs()) * 1000;
 }
 
 // Fault::kClockReadBefore.
@@ -166,9 +178,14 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   environment.on_left = [this] {
     if (!gone_) disk_.left = left_ = true;
   };
-  const replica::StoreOptions store{
+  replica::StoreOptions store{
       {.seed = rng_.Next(), .slice_items = options_.slice_items, .bodies = options_.stored_bodies},
       options_.queue_memory};
+  if (options_.has_jumping_clock) {
+    store.leader.wall_offset_ms = &ReadWallOffsetMs;
+    store.leader.read_wall_us = &ReadWallClockUs;
+    turn_clock_error_ms = 0;
+  }
   const auto loop_count = static_cast<std::uint32_t>(
       options_.loops_max == 1 ? 1 : rng_.Between(options_.loops_min, options_.loops_max));
   store_ = std::make_unique<replica::ShardLoops>(
@@ -180,6 +197,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   order_.resize(loops() + options_.reactors);
   std::iota(order_.begin(), order_.end(), 0U);
   for (replica::Store* const each : store_->shared().stores) {
+    each->node().on_sink_reply = [](const auto& /*reply*/) {};
     if (Lacks(Fault::kRoutesDropped)) each->node().before_route_removal = nullptr;
     if (Lacks(Fault::kOnlyNewRoutesSent))
       each->shard_environment().edit_output = &DropRepeatedRoutes;
@@ -229,12 +247,19 @@ std::unique_ptr<replica::ShardGroups> Node::MakeGroups(net::Loop& loop,
       GetSegmentBytes(options_) / 6;
   const replica::Backing backing{*data_, io_, checkpoints, limits};
   const replica::GroupPeers seats{*transport, cluster_->environment().record, cluster_->id()};
-  return Lacks(Fault::kOutboxUnnumbered) || Lacks(Fault::kLeadersTime) ||
-                 Lacks(Fault::kLocalLimits) || Lacks(Fault::kStatesUncompared) ||
-                 IsStreamFault(options_.fault)
-             ? std::make_unique<CarelessGroups>(loop, backing, seats, options_.fault)
-             : std::unique_ptr<replica::ShardGroups>(std::make_unique<RewritingGroups>(
-                   loop, backing, seats, options_.old_release, options_.fault));
+  std::unique_ptr<RewritingGroups> groups =
+      Lacks(Fault::kOutboxUnnumbered) || Lacks(Fault::kLeadersTime) || Lacks(Fault::kLocalLimits) ||
+              Lacks(Fault::kStatesUncompared) || IsStreamFault(options_.fault)
+          ? std::make_unique<CarelessGroups>(loop, backing, seats, options_.fault)
+          : std::make_unique<RewritingGroups>(loop, backing, seats, options_.old_release,
+                                              options_.fault);
+  if (options_.auditor != nullptr) {
+    groups->Observe(
+        [this](std::uint32_t shard, const raft::Entry& command, const replica::Shard& state) {
+          if (!gone_) options_.auditor->Audit(shard, command, state);
+        });
+  }
+  return groups;
 }
 
 void Node::AddReactor(std::uint32_t number) {
@@ -337,7 +362,30 @@ int Node::Open(std::string_view tenant) {
   return ConnectToTenant(*reactors_[at], *sessions_[at], tenant);
 }
 
+void Node::DefineStreams(const streams::Definitions& definitions) {
+  store_->shared().catalog_source.Publish(definitions);
+  store_->Wake();
+}
+
+// It takes the route of a sink's calls, which needs no connection.
+void Node::CallStream(streams::Call call) {
+  replica::ShardLoop& home = store_->OfShard(call.shard);
+  home.loop().PostCall([&to = home.store(), call = std::move(call)]() mutable {
+    to.router().CallStream(replica::SinksOf(to.node().nodes.self()), std::move(call));
+  });
+}
+
+// Its error is within what counts as agreement, a little beyond that, or minutes.
+void Node::MaybeSetWallClock() {
+  if (VirtualTime() < next_clock_jump_) return;
+  next_clock_jump_ = VirtualTime() + rng_.Below(10 * kSecond);
+  constexpr std::uint64_t kErrorsMs[] = {400, 3000, 300'000};
+  const std::uint64_t error_ms = kErrorsMs[rng_.Below(std::size(kErrorsMs))];
+  clock_error_ms_ = static_cast<std::int64_t>(rng_.Below(2 * error_ms) - error_ms);
+}
+
 void Node::Turn() {
+  if (options_.has_jumping_clock) MaybeSetWallClock();
   const std::uint64_t of_another = std::exchange(turn_began_ms, mqtt::VirtualClockMs());
   if (!(IsStalled(0) && Lacks(Fault::kLeaseOnStoreThread)) && rng_.Chance(0.9))
     store_->first().cluster()->control().loop().RunTurn(0);
@@ -441,6 +489,7 @@ void Node::ReportForStalledLoops(replica::ClusterMembership& running) const {
 }
 
 void Node::TurnLoop(replica::ShardLoop& loop) {
+  if (options_.has_jumping_clock) turn_clock_error_ms = clock_error_ms_;
   for (const auto& shard : loop.store().own_shards()) {
     if (Lacks(Fault::kDoorsOpen)) shard->leader().FinishFailover();
     if (Lacks(Fault::kNoShardBarrier)) shard->leader().ConfirmRoutes(UINT64_MAX);

@@ -68,11 +68,15 @@ enum class UpgradeStep : std::uint8_t {
   kComplete,
 };
 
+class StreamAuditor;
+
 struct NodeOptions {
   config::Mqtt settings;
   config::Presence presence;
   streams::Definitions streams;
-  bool has_tenants = false;  // see kTenants
+  std::shared_ptr<StreamAuditor> auditor;  // may be null; not with `has_threads`
+  bool has_jumping_clock = false;          // otherwise it has no wall clock
+  bool has_tenants = false;                // see kTenants
   std::uint32_t reactors = 1;
   std::uint8_t replication_factor = 0;  // 0: the number of nodes in its bootstrap record
   std::uint64_t queue_memory = 0;
@@ -149,6 +153,12 @@ class Node {
   [[nodiscard]] streams::Reply DescribeStreams(std::uint32_t shard) const {
     return store_->OfShard(shard).view().OfShard(shard).DescribeStreams();
   }
+  [[nodiscard]] const streams::CatalogSource& catalogs() const {
+    return store_->shared().catalog_source;
+  }
+  void DefineStreams(const streams::Definitions& definitions);
+  // Ignores the reply.
+  void CallStream(streams::Call call);
   [[nodiscard]] bool leads_directory() const { return store_->first().cluster()->member().leads(); }
   void TransferDirectory(directory::NodeId to) {
     static_cast<void>(
@@ -200,6 +210,7 @@ class Node {
   // Fault::kHungLoopUnnoticed.
   void ReportForStalledLoops(replica::ClusterMembership& running) const;
   void TurnJournal();
+  void MaybeSetWallClock();
   // Fault::kQueuePushesBack and Fault::kUnreleasedPushBack, for a client of this leading node.
   void PushBack(const std::string& client_id);
   [[nodiscard]] net::LoopOptions OnItsClock() const;
@@ -232,6 +243,8 @@ class Node {
   std::vector<Micros> stalled_until_;  // by shard loop
   std::vector<std::uint32_t>
       order_;  // of a turn: the numbers of the shard loops, then the reactors
+  std::int64_t clock_error_ms_ = 0;
+  Micros next_clock_jump_ = 0;
   std::uint64_t lives_ended_ = 0;
   std::uint64_t requests_executed_ = 0;
   bool listens_ = false;

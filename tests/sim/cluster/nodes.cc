@@ -215,6 +215,13 @@ void Nodes::Start(std::size_t place) {
   host.led_sets = 0;
 }
 
+void Nodes::DefineStreams(const streams::Definitions& definitions) {
+  options_.each.streams = definitions;
+  for (const auto& host : hosts_) {
+    if (host->node) host->node->DefineStreams(definitions);
+  }
+}
+
 // A deletion has no payload and is left out: the checker takes no copy of one for a proof.
 void Nodes::RecordUnconfirmed(std::size_t place, const RetainedWrite& write, bool stopping) {
   const auto send = std::ranges::find_if(story.events(), [&](const mqtt::Event& event) {

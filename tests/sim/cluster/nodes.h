@@ -59,6 +59,7 @@ class Nodes : public mqtt::Play {
   // The client's end of a new connection to that node; -1 if it does not listen.
   int OpenAt(std::size_t place, const std::string& client);
 
+  [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] std::size_t count() const { return hosts_.size(); }
   [[nodiscard]] const std::string& NameOf(std::size_t place) const {
     return hosts_[place]->self.name;
@@ -81,6 +82,8 @@ class Nodes : public mqtt::Play {
   }
   // From its next start on, the node supports the newest format.
   void Upgrade(std::size_t place) { hosts_[place]->is_upgraded = true; }
+  // On all nodes at once, and at their later starts.
+  void DefineStreams(const streams::Definitions& definitions);
   void Pause(std::size_t place, Micros length);
   void Resume(std::size_t place);
   // Pauses only that shard loop, or all of them.
@@ -151,7 +154,7 @@ class Nodes : public mqtt::Play {
   // Its disk has lost its place: it is emptied.
   void Empty(std::size_t place);
 
-  const Options options_;
+  Options options_;
   Rng rng_;
   peer::SimulatedNet net_;
   directory::ClusterId cluster_{1};

@@ -14,14 +14,16 @@ namespace {
 class RewritingMachine final : public group::Machine {
  public:
   using Rewrite = std::function<SharedBytes(const raft::Entry& command, group::Tag tag)>;
+  using Applied = std::function<void(const raft::Entry& command)>;
 
-  RewritingMachine(std::unique_ptr<group::Machine> machine, Rewrite rewrite)
-      : machine_(std::move(machine)), rewrite_(std::move(rewrite)) {}
+  RewritingMachine(std::unique_ptr<group::Machine> machine, Rewrite rewrite, Applied applied = {})
+      : machine_(std::move(machine)), rewrite_(std::move(rewrite)), applied_(std::move(applied)) {}
 
   void Apply(const raft::Entry& command, group::Tag tag) override {
     raft::Entry changed = command;
-    changed.data = rewrite_(command, tag);
+    if (rewrite_) changed.data = rewrite_(command, tag);
     machine_->Apply(changed, tag);
+    if (applied_) applied_(changed);
   }
 
   void Load(const table::Engine& engine, table::ShardId shard,
@@ -45,6 +47,7 @@ class RewritingMachine final : public group::Machine {
  private:
   const std::unique_ptr<group::Machine> machine_;
   const Rewrite rewrite_;
+  const Applied applied_;
 };
 
 void NameSets(replica::PickEntry& pick, std::uint32_t shard, std::uint32_t sets) {
@@ -59,12 +62,17 @@ void NameSets(replica::PickEntry& pick, std::uint32_t shard, std::uint32_t sets)
 }  // namespace
 
 void RewritingGroups::Add(std::uint32_t shard, std::unique_ptr<group::Machine> machine) {
+  const auto* const real = static_cast<const replica::ShardMachine*>(machine.get());
+  if (observer_) {
+    machine = std::make_unique<RewritingMachine>(std::move(machine), nullptr,
+                                                 [this, shard, real](const raft::Entry& command) {
+                                                   observer_(shard, command, real->shard());
+                                                 });
+  }
   const bool has_old = !old_.last_terms.empty();
   if (!has_old && fault_ != Fault::kPicksUnlogged)
     return ShardGroups::Add(shard, std::move(machine));
-  const auto rewrite = [this, shard, has_old,
-                        real = static_cast<const replica::ShardMachine*>(machine.get())](
-                           const raft::Entry& command, group::Tag tag) {
+  const auto rewrite = [this, shard, has_old, real](const raft::Entry& command, group::Tag tag) {
     const bool is_old = has_old && command.term <= old_.last_terms[shard + 1];
     const bool is_converting = has_old && !is_old && real->shard().sealed_attempt() < 2;
     return RewriteEntries(command.data, [&](replica::ShardEntry& entry) {

@@ -3,10 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "broker/store/loop/shard_groups.h"
+#include "broker/store/state/shard.h"
 #include "tests/sim/cluster/fault.h"
 
 namespace tern::sim::cluster {
@@ -33,6 +36,11 @@ class RewritingGroups : public replica::ShardGroups {
         old_(old),
         fault_(fault) {}
 
+  using Observer = std::function<void(std::uint32_t shard, const raft::Entry& command,
+                                      const replica::Shard& state)>;
+  // Before Add(). It is called after each command that a shard has applied.
+  void Observe(Observer observer) { observer_ = std::move(observer); }
+
   void Add(std::uint32_t shard, std::unique_ptr<group::Machine> machine) override;
   void AddDirectory(std::unique_ptr<group::Machine> machine) override;
   [[nodiscard]] std::unique_ptr<ShardHosting> MakeDirectoryHosting(
@@ -51,6 +59,7 @@ class RewritingGroups : public replica::ShardGroups {
   const replica::GroupPeers seats_;
   const OldRelease old_;
   const Fault fault_;
+  Observer observer_;
 };
 
 }  // namespace tern::sim::cluster

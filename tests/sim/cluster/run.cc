@@ -4,7 +4,7 @@
 
 #include "storage/base/log.h"
 #include "tests/sim/cluster/bridge_traffic.h"
-#include "tests/sim/cluster/liveness_checker.h"
+#include "tests/sim/cluster/retention_run.h"
 #include "tests/sim/cluster/stream_checker.h"
 #include "tests/sim/cluster/stream_faults.h"
 #include "tests/sim/cluster/stream_plan.h"
@@ -33,7 +33,11 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.step_max = plan.step_max;
   options.bridge = plan.bridge;
   options.each.presence = plan.presence;
-  options.each.streams = plan.streams;
+  options.each.streams = CollectDefinitions(plan);
+  if (!plan.limited_streams.streams.empty()) {
+    options.each.auditor = std::make_shared<StreamAuditor>(plan.limited_streams);
+  }
+  options.each.has_jumping_clock = plan.has_jumping_clocks;
   options.each.has_tenants = plan.has_tenants;
   if (plan.has_tenants) options.frames_per_step *= kTenants.size();
   PlantStreamFault(plan.fault, options.each.streams);
@@ -65,12 +69,10 @@ Nodes::Options OptionsOf(const Plan& plan) {
   return options;
 }
 
-class World final : public LivenessChecker {
+class World final : public RetentionRun {
  public:
   World(const Plan& plan, Rng chance, bool trace)
-      : LivenessChecker(OptionsOf(plan), chance.Fork(), trace),
-        plan_(plan),
-        chance_(chance.Fork()) {
+      : RetentionRun(OptionsOf(plan), chance.Fork(), trace), plan_(plan), chance_(chance.Fork()) {
     Rng cast = chance_.Fork();
     if (plan.has_tenants) {
       for (const std::string_view tenant : kTenants) {
@@ -81,6 +83,7 @@ class World final : public LivenessChecker {
     }
     AddFanOut(*this, cast, plan.fan_out, plan.pace, clients_);
     AddConsumers(*this, cast, plan, stream_history_, clients_);
+    AddRetentionClients(plan.pace);
     for (std::size_t joiner = 0; joiner < plan.joiners; ++joiner) Join(plan.nodes + joiner);
     next_trouble_ = plan.first_trouble + chance_.Below(plan.calm_max);
     if (plan.later != 0) next_change_ = plan.first_trouble + chance_.Below(kChangeMax);
@@ -98,6 +101,7 @@ class World final : public LivenessChecker {
       }
       while (IsUpgradeDue()) UpgradeNode();
       if (now_ >= next_trouble_) MakeTrouble();
+      MaybeOperate();
       if (plan_.has_workers) PauseLoops();
       if (now_ >= next_change_) ChangeMembers();
       if (plan_.slow_disks && now_ >= next_slow_disk_) SlowDownDisks();
@@ -106,6 +110,7 @@ class World final : public LivenessChecker {
     Heal();
     SettleBridge();
     Drain(kQuiet);
+    SettleRetention(kQuiet);
     SettlePresence();
     if (plan_.streams.revision != 0) DescribeStreams();
     for (const Micros end = now_ + kQuiet; now_ < end && !CheckUsage().empty();) Step();
@@ -132,7 +137,9 @@ class World final : public LivenessChecker {
       verdicts.push_back({"G1", "replicas differ", NameOf(place) + " has found out"});
     }
     if (plan_.streams.revision == 0) return verdicts;
-    for (mqtt::Verdict& verdict : CheckStreams(plan_.streams, story, stream_history_, statuses_)) {
+    for (mqtt::Verdict& verdict : JudgeRetention()) verdicts.push_back(std::move(verdict));
+    for (mqtt::Verdict& verdict :
+         CheckStreams(plan_.streams, story, stream_history_, statuses_, plan_.has_jumping_clocks)) {
       verdicts.push_back(std::move(verdict));
     }
     return verdicts;
@@ -505,6 +512,11 @@ std::string Describe(const Plan& plan) {
     out += ", queue " + queue.name + ": " + std::to_string(queue.attempts) + " attempts of " +
            std::to_string(queue.ack_timeout_ms) + (queue.orders_by_topic ? " ms in order" : " ms");
   }
+  for (const auto& [id, stream] : plan.limited_streams.streams) {
+    out += ", stream " + stream.name + ": " + std::to_string(stream.retention.max_bytes) +
+           (stream.refuses_when_full ? " bytes, refuse" : " bytes");
+  }
+  if (plan.has_jumping_clocks) out += ", jumping clocks";
   out += ", cast:";
   for (int kind = 0; kind < mqtt::kCastKinds; ++kind) {
     if ((plan.cast >> kind & 1U) != 0) out += " " + std::string(mqtt::CastKindName(kind));
@@ -515,7 +527,10 @@ std::string Describe(const Plan& plan) {
 std::vector<mqtt::Verdict> RunPlan(const Plan& plan, mqtt::Tallies* tallies, bool trace) {
   World world(plan, Rng(plan.seed ^ 0x636c7573746572ULL), trace);
   world.Run();
-  if (tallies != nullptr) world.Count(*tallies);
+  if (tallies != nullptr) {
+    world.Count(*tallies);
+    world.CountRetention(tallies->retention);
+  }
   return world.Verdicts();
 }
 

@@ -68,8 +68,10 @@ struct Plan {
   mqtt::Pace pace;
   std::optional<config::BridgeVersion> bridge;
   config::Presence presence;
-  streams::Definitions streams;  // see AddStreams()
-  bool has_tenants = false;      // see AddTenants()
+  streams::Definitions streams;          // see AddStreams()
+  streams::Definitions limited_streams;  // see AddRetention()
+  bool has_jumping_clocks = false;
+  bool has_tenants = false;  // see AddTenants()
   bool has_lasting_faults = false;
   std::optional<LinkPattern> pattern;  // of those; nothing: they are random
   Fault fault = Fault::kNone;

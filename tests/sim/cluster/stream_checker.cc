@@ -14,8 +14,13 @@ namespace {
 class StreamChecker {
  public:
   StreamChecker(const streams::Definitions& definitions, const mqtt::Story& story,
-                const StreamHistory& history, std::span<const streams::Reply> statuses)
-      : catalog_(definitions, 1), ledger_(story), history_(history), statuses_(statuses) {}
+                const StreamHistory& history, std::span<const streams::Reply> statuses,
+                bool has_jumping_clocks)
+      : catalog_(definitions, 1),
+        ledger_(story),
+        history_(history),
+        statuses_(statuses),
+        has_jumping_clocks_(has_jumping_clocks) {}
 
   std::vector<mqtt::Verdict> Check() {
     CollectRecords();
@@ -117,7 +122,8 @@ class StreamChecker {
           std::exchange(latest[{message.publisher, message.topic, message.qos}], record);
       if (before == nullptr) continue;
       if (before->message.number > message.number || before->partition != record->partition ||
-          before->time_us >= record->time_us) {
+          (has_jumping_clocks_ ? before->time_us == record->time_us
+                               : before->time_us >= record->time_us)) {
         Report("overtaken", stream.name + " is out of order", {before->place, record->place});
       }
     }
@@ -340,6 +346,7 @@ class StreamChecker {
   const mqtt::Ledger ledger_;
   const StreamHistory& history_;
   const std::span<const streams::Reply> statuses_;
+  const bool has_jumping_clocks_;
   // By stream: the first delivery of each record, to any consumer.
   std::map<streams::Id, std::map<Address, const StreamDelivery*>> records_;
   std::map<streams::Id, std::map<mqtt::Message, Deliveries>> copies_;
@@ -352,8 +359,9 @@ class StreamChecker {
 
 std::vector<mqtt::Verdict> CheckStreams(const streams::Definitions& definitions,
                                         const mqtt::Story& story, const StreamHistory& history,
-                                        std::span<const streams::Reply> statuses) {
-  return StreamChecker(definitions, story, history, statuses).Check();
+                                        std::span<const streams::Reply> statuses,
+                                        bool has_jumping_clocks) {
+  return StreamChecker(definitions, story, history, statuses, has_jumping_clocks).Check();
 }
 
 }  // namespace tern::sim::cluster

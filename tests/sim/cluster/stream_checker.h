@@ -15,6 +15,7 @@ namespace tern::sim::cluster {
 [[nodiscard]] std::vector<mqtt::Verdict> CheckStreams(const streams::Definitions& definitions,
                                                       const mqtt::Story& story,
                                                       const StreamHistory& history,
-                                                      std::span<const streams::Reply> statuses);
+                                                      std::span<const streams::Reply> statuses,
+                                                      bool has_jumping_clocks);
 
 }  // namespace tern::sim::cluster

@@ -25,6 +25,12 @@ bool StreamConsumer::Idle() const {
          stage_.now() >= busy_until_;
 }
 
+void StreamConsumer::StopHolding() {
+  holds_jobs_ = false;
+  if (held_) unanswered_.push_back(*held_);
+  held_.reset();
+}
+
 void StreamConsumer::Act() {
   if (state_ == State::kAway &&
       (stage_.draining() || (!options_.waits_for_end && rng_.Chance(pace_.back)))) {
@@ -50,6 +56,7 @@ void StreamConsumer::Act() {
 void StreamConsumer::OnUp() {
   connection_ = &history_.connections.emplace_back(ConsumerConnection{name_, options_});
   unanswered_.clear();
+  held_.reset();
   free_slots_.assign(receive_maximum_, connect_sent_at_);
   ping_ = kNoPlace;
   // A durable session resumes whether or not it subscribes again.
@@ -117,6 +124,11 @@ void StreamConsumer::TakeDelivery(const tern::mqtt::Frame& frame) {
   TERN_CHECK(!free_slots_.empty(), "the broker respects the client's Receive Maximum");
   delivery.room_since = free_slots_.front();
   free_slots_.pop_front();
+  // The message decides, so that the next member tends to hold the same job.
+  if (holds_jobs_ && !held_ && delivery.message.qos == 1 && delivery.message.number % 2 == 1) {
+    held_ = Unanswered{&delivery, publish->packet_id};
+    return;
+  }
   const bool stalls = !stage_.draining() && rng_.Chance(options_.is_member ? 0.05 : 0.005);
   const Micros delay = rng_.Below(stalls ? 4 * kSecond : pace_.ack_delay + 1);
   unanswered_.push_back({&delivery, publish->packet_id, stage_.now() + delay});

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 
 #include "tests/sim/cluster/stream_history.h"
@@ -17,6 +18,8 @@ class StreamConsumer final : public mqtt::Client {
                  const mqtt::Pace& pace, StreamHistory& history);
 
   [[nodiscard]] bool Idle() const override;
+  // Ends ConsumerOptions::holds_jobs, which lasts through a drain.
+  void StopHolding();
 
  private:
   struct Unanswered {
@@ -39,6 +42,8 @@ class StreamConsumer final : public mqtt::Client {
   ConsumerConnection* connection_ = nullptr;
   bool is_subscribed_ = false;
   std::deque<Unanswered> unanswered_;
+  bool holds_jobs_ = options_.holds_jobs;
+  std::optional<Unanswered> held_;
   std::deque<Micros> free_slots_;  // of the window: since when
   mqtt::Place ping_ = kNoPlace;    // when the unanswered PINGREQ was sent
   Micros busy_until_ = 0;

@@ -24,9 +24,20 @@ void PlantStreamFault(Fault fault, replica::ShardEntry& entry) {
     if (fault == Fault::kAppendDropped && entry.time_ms % 7 == 0) append->targets = {{kUndefined}};
     if (fault == Fault::kAppendUnnumbered) append->source = {};
     if (fault == Fault::kDeadJobKept) append->cause = replica::AppendEntry::Cause::kPublish;
+    streams::Record kept;
+    if (auto bytes = append->message.payload;
+        append->cause == replica::AppendEntry::Cause::kKeep && streams::TakeRecord(bytes, kept)) {
+      const replica::TrimStreamEntry trim{append->targets.front(), kept.GetEnd()};
+      if (fault == Fault::kKeepSkipped) append->targets = {{kUndefined}};
+      if (fault == Fault::kKeepTrims) entry.fields = trim;
+    }
   }
   auto* const settle = std::get_if<replica::SettleEntry>(&entry.fields);
   if (settle != nullptr && fault == Fault::kFailuresUnlogged) settle->failed.clear();
+}
+
+void PlantStreamFault(Fault fault, streams::call::Retry& retry) {
+  if (fault == Fault::kRetryUnfiltered) retry.filter = retry.reason = "";
 }
 
 void FaultyStreamLink::Submit(replica::Request&& request) {
@@ -67,6 +78,7 @@ void FaultyStreamLink::EditCall(streams::Call& call) {
   }
   auto* const work = std::get_if<streams::call::Work>(&call.body);
   if (work == nullptr) return;
+  if (fault_ == Fault::kRoomUnannounced) work->room = 0;
   for (streams::call::Work::Result& result : work->results) {
     if (result.outcome != streams::Outcome::kFailed) continue;
     if (fault_ == Fault::kFailureFinishes) result.outcome = streams::Outcome::kFinished;

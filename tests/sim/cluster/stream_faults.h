@@ -14,6 +14,8 @@ namespace tern::sim::cluster {
 void PlantStreamFault(Fault fault, streams::Definitions& definitions);
 // In an entry that a leader proposes.
 void PlantStreamFault(Fault fault, replica::ShardEntry& entry);
+// In an operator's call.
+void PlantStreamFault(Fault fault, streams::call::Retry& retry);
 
 // In a reactor's requests.
 class FaultyStreamLink final : public replica::StoreLink {

@@ -16,6 +16,7 @@ struct ConsumerOptions {
   std::string source;  // the name of a stream or queue
   std::string filter = "#";
   bool is_member = false;
+  bool holds_jobs = false;  // keeps one job at a time open for long
   bool uses_share = false;  // a member that subscribes to $share/NAME/FILTER
   bool is_durable = false;
   bool starts_at_latest = false;

@@ -1,8 +1,10 @@
 #include "tests/sim/cluster/stream_plan.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
+#include "tests/sim/cluster/canary.h"
 #include "tests/sim/cluster/stream_consumer.h"
 
 namespace tern::sim::cluster {
@@ -17,13 +19,7 @@ streams::Stream DrawStream(Rng& rng, streams::Id id, std::string name, std::uint
   return stream;
 }
 
-void DefineQueue(Rng& rng, streams::Queue queue, streams::Definitions& definitions) {
-  queue.orders_by_topic = rng.Chance(0.5);
-  // A timeout that outlasts the run excuses no second delivery, and frees no forgotten job.
-  queue.ack_timeout_ms = rng.Chance(0.5) ? 3'600'000 : rng.Between(500, 3000);
-  queue.attempts = static_cast<std::uint32_t>(rng.Between(1, 5));
-  queue.retry_min_ms = rng.Between(1, 200);
-  queue.retry_max_ms = 1000;
+void AddQueue(const streams::Queue& queue, streams::Definitions& definitions) {
   streams::Stream dead = definitions.streams.at(queue.stream);
   dead.id = dead.uid = definitions.last_id = queue.dead_letters();
   dead.name = queue.name + std::string(streams::kDeadSuffix);
@@ -33,7 +29,21 @@ void DefineQueue(Rng& rng, streams::Queue queue, streams::Definitions& definitio
   definitions.queues[queue.id] = queue;
 }
 
+void DefineQueue(Rng& rng, streams::Queue queue, streams::Definitions& definitions) {
+  queue.orders_by_topic = rng.Chance(0.5);
+  DrawAttempts(rng, queue);
+  AddQueue(queue, definitions);
+}
+
 }  // namespace
+
+void DrawAttempts(Rng& rng, streams::Queue& queue) {
+  // A timeout that outlasts the run excuses no second delivery, and frees no forgotten job.
+  queue.ack_timeout_ms = rng.Chance(0.5) ? 3'600'000 : rng.Between(500, 3000);
+  queue.attempts = static_cast<std::uint32_t>(rng.Between(1, 5));
+  queue.retry_min_ms = rng.Between(1, 200);
+  queue.retry_max_ms = 1000;
+}
 
 Plan AddStreams(Plan plan) {
   Rng rng(plan.seed ^ 0x73747265616d73ULL);
@@ -52,6 +62,62 @@ Plan AddStreams(Plan plan) {
               definitions);
   own.refuses_when_full = true;
   return plan;
+}
+
+Plan AddRetention(Plan plan) {
+  plan = AddStreams(plan);
+  Rng rng(plan.seed ^ 0x726574656e74ULL);
+  plan.length += 4 * kSecond;
+  plan.has_jumping_clocks = rng.Chance(0.5);
+  streams::Definitions& definitions = plan.limited_streams;
+  for (const auto& [id, name] : {std::pair<streams::Id, const char*>{6, "small"}, {11, "tight"}}) {
+    streams::Stream& stream = definitions.streams[id] = DrawStream(rng, id, name, plan.shards);
+    stream.partitions = 1 + stream.partitions % 2;
+    stream.filters = {"k/#"};
+    stream.refuses_when_full = rng.Chance(0.5);
+  }
+  definitions.streams[11].role = streams::Stream::Role::kOfQueue;
+  DefineQueue(rng, {.id = 7, .name = "some", .stream = 6, .filter = "k/+/1"}, definitions);
+  if (rng.Chance(0.3)) {
+    DefineQueue(rng, {.id = 9, .name = "every", .stream = 6, .filter = "k/#"}, definitions);
+  }
+  DefineQueue(rng, {.id = 11, .name = "tight", .stream = 11, .filter = "k/#"}, definitions);
+  for (auto& [id, stream] : definitions.streams) {
+    if (stream.role == streams::Stream::Role::kDeadLetters) stream.refuses_when_full = false;
+    // A record has about 75 bytes.
+    stream.retention.max_bytes = rng.Between(400, 1600) * stream.partitions;
+    if (rng.Chance(0.3)) stream.retention.max_age_ms = rng.Between(500, 3000);
+  }
+  return plan;
+}
+
+streams::Definitions CollectDefinitions(const Plan& plan) {
+  streams::Definitions all = plan.streams;
+  all.streams.insert(plan.limited_streams.streams.begin(), plan.limited_streams.streams.end());
+  all.queues.insert(plan.limited_streams.queues.begin(), plan.limited_streams.queues.end());
+  all.last_id = std::max(all.last_id, plan.limited_streams.last_id);
+  if (all.revision == 0 || !plan.has_lasting_faults) return all;
+  for (std::size_t place = 0; place < plan.nodes + plan.joiners; ++place) {
+    const streams::Id id = all.last_id + 1;
+    const std::string name = NameCanaryQueue(place);
+    all.streams[id] = {.id = id,
+                       .name = name,
+                       .role = streams::Stream::Role::kOfQueue,
+                       .partitions = plan.shards,
+                       .uid = id,
+                       .filters = {name + "/#"},
+                       .retention = {.max_bytes = 1U << 30U}};
+    // A job is given out only after the end of the one before it is committed.
+    AddQueue({.id = id,
+              .name = name,
+              .stream = id,
+              .filter = name + "/#",
+              .orders_by_topic = true,
+              .ack_timeout_ms = 3'600'000,
+              .attempts = 1000},
+             all);
+  }
+  return all;
 }
 
 void AddConsumers(mqtt::Stage& stage, Rng& rng, const Plan& plan, StreamHistory& history,

@@ -29,9 +29,26 @@ TEST(StreamRuns, KeepAllPromises_G11) {
   }
 }
 
+TEST(StreamRuns, KeepAllPromisesWithinLimits_G11) {
+  log::SetLevel(log::Level::kError);
+  mqtt::Tallies tallies;
+  for (std::uint64_t seed = 1; seed <= (kSanitized ? 1U : 6U); ++seed) {
+    const auto verdicts = RunPlan(AddRetention(Plan::DrawBrief(seed)), &tallies);
+    EXPECT_TRUE(verdicts.empty())
+        << verdicts.front().kind << ": " << verdicts.front().text
+        << "\nsee it with: cluster_sim --retention --brief --trace --seed " << seed;
+  }
+  EXPECT_GT(tallies.retention.kept, 0U);
+  if (kSanitized) return;
+  EXPECT_GT(tallies.retention.refused, 0U);
+  EXPECT_GT(tallies.retention.lost, 0U);
+  EXPECT_GT(tallies.retention.retried, 0U);
+  EXPECT_GT(tallies.retention.removed, 0U);
+}
+
 #ifndef TERN_SIM_SANITIZED
 Plan DrawWithStreamFault(std::uint64_t seed, Fault fault) {
-  Plan plan = AddStreams(Plan::DrawBrief(seed));
+  Plan plan = (IsRetentionFault(fault) ? AddRetention : AddStreams)(Plan::DrawBrief(seed));
   plan.fault = fault;
   if (fault != Fault::kFailuresUnlogged) return plan;
   // It shows only in a failover that follows several attempts.
@@ -69,6 +86,9 @@ TEST(StreamRuns, EachCheckNoticesAPlantedFault) {
       {Fault::kExtraAttempt, {"attempt out of range"}},
       {Fault::kAckTimeoutEarly, {"job held twice"}},
       {Fault::kTopicOrderIgnored, {"topic held twice", "job overtaken"}},
+      {Fault::kKeepSkipped, {"stays full"}},
+      {Fault::kKeepTrims, {"job lost"}},
+      {Fault::kRetryUnfiltered, {"deleted without cause"}},
   };
   for (const Planted& planted : all) {
     std::set<std::string> missing = planted.kinds;

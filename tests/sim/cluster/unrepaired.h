@@ -15,6 +15,7 @@
 #include "broker/store/loop/store_link.h"
 #include "cluster/peer/frame.h"
 #include "tests/sim/cluster/fault.h"
+#include "tests/sim/cluster/rewritten_log.h"
 
 namespace tern::sim::cluster {
 
@@ -78,11 +79,11 @@ class UnfencedStoreLink final : public replica::StoreLink {
 
 // Changes what is proposed: Fault::kOutboxUnnumbered, kLeadersTime, kLocalLimits,
 // kStatesUncompared, or a fault of streams.
-class CarelessGroups final : public replica::ShardGroups {
+class CarelessGroups final : public RewritingGroups {
  public:
   CarelessGroups(net::Loop& loop, const replica::Backing& backing, const replica::GroupPeers& seats,
                  Fault fault)
-      : ShardGroups(loop, backing, seats), clock_(loop), fault_(fault) {}
+      : RewritingGroups(loop, backing, seats, {}, fault), clock_(loop), fault_(fault) {}
 
   raft::Refusal Propose(std::uint32_t shard, std::span<const SharedBytes> commands,
                         group::Tag first_tag, group::Urgency urgency) override;

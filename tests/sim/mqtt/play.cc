@@ -88,6 +88,15 @@ void Print(const Tallies& tallies) {
   line("retained values read", tallies.reads);
   line("pages of queued messages", tallies.pages);
   line("records and jobs delivered", tallies.records);
+  if (tallies.records == 0) return;
+  line("publishes refused", tallies.retention.refused);
+  line("records kept for open jobs", tallies.retention.kept);
+  line("jobs lost to drop_oldest", tallies.retention.lost);
+  line("jobs purged", tallies.retention.purged);
+  line("records deleted by age", tallies.retention.aged);
+  line("dead letters retried", tallies.retention.retried);
+  line("dead letters deleted", tallies.retention.removed);
+  line("records after a clock fell", tallies.retention.behind_clock);
 }
 
 }  // namespace tern::sim::mqtt
