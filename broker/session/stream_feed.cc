@@ -84,8 +84,12 @@ std::uint64_t StreamFeed::Pull(std::uint32_t& room, bool has_room, std::uint64_t
   const auto count = static_cast<std::uint32_t>(partitions_.size());
   auto askable =
       static_cast<std::uint32_t>(std::ranges::count_if(partitions_, &Partition::may_ask));
-  const std::uint32_t limit = setup_.budget.is_memory_short() ? 1 : window_.limit();
-  std::uint32_t wanted = std::min(room, limit - std::min(limit, claimed_));
+  std::uint32_t wanted = std::min(room, window_.limit() - std::min(window_.limit(), claimed_));
+  if (setup_.budget.is_memory_short()) {
+    // Any job may be large, so the next one is fetched only when this one is written.
+    const bool is_fetching = std::ranges::any_of(partitions_, &Partition::asked);
+    wanted = is_fetching || !with_records_.empty() ? 0 : std::min(wanted, 1U);
+  }
   const bool is_paced = count > 1 && now_ms >= paced_from_ms_ && wanted != 0 && askable != 0;
   if (is_paced) {
     wanted = claimed_ == 0 || now_ms >= next_ask_ms_ ? 1 : 0;

@@ -171,6 +171,14 @@ TEST_F(QueueMember, AFastOneHoldsMoreUnlessThePrefetchIsFixed) {
   EXPECT_THAT(member.TakePublishes(), SizeIs(3));
 }
 
+TEST_F(QueueMember, OneThatAcknowledgesInBatchesGetsItsBatchWhileMemoryIsShort) {
+  queue().prefetch = 20;
+  Define();
+  PublishNumbers("q/", 30);
+  pressure.SetReclaimBytes(1U << 20U);
+  EXPECT_THAT(Join("m", "$queue/q").TakePublishes(), SizeIs(20));
+}
+
 TEST_F(QueueMember, AHungOneLosesItsJobsOnceAndThenItsConnection) {
   queue().prefetch = 10;
   Define();
