@@ -21,6 +21,7 @@ sys.path[:0] = [str(HERE.parent), str(HERE.parent / "integration")]
 
 from contents import DEADLINE_S, SETTINGS, WRITER_SETTINGS, Writer, await_leaders, make_bridge  # noqa: E402
 from interface import list_interface, read_output  # noqa: E402
+from queue_contents import QueueContents  # noqa: E402
 from sink_contents import SinkContents, make_sinks  # noqa: E402
 from support.admin_port import ask  # noqa: E402
 from support.broker_process import BrokerProcess, free_port, wait_for  # noqa: E402
@@ -85,7 +86,8 @@ def write_archive(folder, manifest, path):
 
 
 def write_stage(writer, nodes, stage, service):
-    return {**writer.write_stage(stage),
+    QueueContents(nodes).write_stage(f"{stage}-queue")
+    return {**writer.write_stage(stage), "queue": f"{stage}-queue",
             "streams": SinkContents(nodes).write_stage(f"{stage}-stream"),
             "sink": SinkContents(nodes).write_sink(stage, service),
             "tenants": TenantContents(nodes).write_stage(f"{stage}-tenant")}

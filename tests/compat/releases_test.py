@@ -17,6 +17,7 @@ sys.path.insert(0, str(HERE.parent / "integration"))
 from harness import OwnBrokerTest, broker_program, free_port, main, run  # noqa: E402
 from contents import DEADLINE_S, SETTINGS, STAGES, Checker, await_leaders  # noqa: E402
 from interface import list_interface  # noqa: E402
+from queue_contents import QueueContents  # noqa: E402
 from sink_contents import SinkContents, make_sinks  # noqa: E402
 from support.broker_process import wait_for  # noqa: E402
 from support.formats import read_newest_format  # noqa: E402
@@ -89,6 +90,8 @@ class Release(Fixture):
             SinkContents(nodes).check(self, f"{stage}-stream", self.manifest[stage]["streams"], has_new_id=restored)
             SinkContents(nodes).check_sink(self, stage, self.manifest[stage]["sink"], self.service)
             TenantContents(nodes).check(self, f"{stage}-tenant")
+            if "queue" in self.manifest[stage]:
+                QueueContents(nodes).check(self, self.manifest[stage]["queue"])
 
 
 class OneNodeCases(Release):
