@@ -37,12 +37,15 @@ class JobWindow {
   }
   // The member has acknowledged a job out of order.
   void RecordParallelism() { is_parallel_ = true; }
-  // The member's oldest job has timed out. It may have one more, to show that only that job hangs.
+  // The member's oldest job has timed out. It may have one beside those that have timed out, to
+  // show that only they hang.
   void RecordStall() { is_stalled_ = true; }
+  // A job has timed out or, with -1, such a job is acknowledged.
+  void CountRevoked(int change) { revoked_ += static_cast<std::uint32_t>(change); }
 
   [[nodiscard]] std::uint32_t limit() const {
-    const std::uint32_t jobs = fixed_ != 0 ? fixed_ : adaptive_;
-    return is_stalled_ ? std::min(jobs, 2U) : jobs;
+    const std::uint32_t jobs = fixed_ != 0 ? fixed_ : adaptive_ + (is_parallel_ ? revoked_ : 0);
+    return is_stalled_ ? std::min(jobs, revoked_ + 1) : jobs;
   }
   [[nodiscard]] std::uint64_t timeout_ms() const { return timeout_ms_; }
 
@@ -53,6 +56,7 @@ class JobWindow {
 
   std::uint32_t fixed_ = 0;
   std::uint32_t adaptive_ = kInitial;
+  std::uint32_t revoked_ = 0;
   std::uint64_t timeout_ms_ = 0;
   std::optional<std::uint64_t> fastest_ms_;
   bool is_parallel_ = false;

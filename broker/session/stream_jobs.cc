@@ -34,6 +34,7 @@ void StreamSubscriptions::BeginJob(const Active& active, Sent& sent, bool runs_a
 void StreamSubscriptions::FinishJob(Active& active, const Sent& sent, mqtt::Reason reason) {
   if (sent.is_revoked) {
     revoked_.erase({active.feed.id(), sent.partition, sent.job.offset});
+    active.feed.window().CountRevoked(-1);
   } else {
     --held_jobs_;
     holds_lone_job_ = false;
@@ -53,6 +54,7 @@ void StreamSubscriptions::FinishJob(Active& active, const Sent& sent, mqtt::Reas
 
 void StreamSubscriptions::RevokeJob(StreamFeed& feed, Sent& sent) {
   sent.is_revoked = true;
+  feed.window().CountRevoked(1);
   revoked_.emplace(feed.id(), sent.partition, sent.job.offset);
   --held_jobs_;
   holds_lone_job_ = false;

@@ -214,6 +214,35 @@ TEST_F(QueueMember, AParallelOneGoesOnBesideAJobThatHangs) {
   EXPECT_THAT(Drain(member, "ternmq-attempt"), ElementsAre("2"));
 }
 
+TEST_F(QueueMember, OneWithSeveralJobsThatHangCanShowThatItWorks) {
+  queue().ack_timeout_ms = 500;
+  Define();
+  PublishNumbers("q/", 3);
+  Peer& member = Join("m", "$queue/q");
+  ASSERT_THAT(member.TakePublishes(), SizeIs(3));
+  Pass(5000);
+  const Texts later = PublishNumbers("q/", 20);
+  EXPECT_EQ(Drain(member), later);
+}
+
+TEST_F(QueueMember, AHungOneGetsNoJobThatAnIdleOneCanTake) {
+  queue().ack_timeout_ms = 500;
+  Define();
+  PublishNumbers("q/", 1);
+  Peer& hung = Join("hung", "$queue/q");
+  ASSERT_THAT(hung.TakePublishes(), SizeIs(1));
+  Peer& worker = Join("worker", "$queue/q");
+  Pass(1000);
+  for (int i = 0; i < 20; ++i) {
+    Pass(100);
+    Drain(worker);
+  }
+  for (int i = 0; i < 4; ++i) {
+    const Texts one = PublishNumbers("q/", 1);
+    EXPECT_EQ(Drain(worker), one);
+  }
+}
+
 TEST_F(QueueMember, IdleOnesComeFirstInEveryPartition) {
   Define(8);
   std::vector<Peer*> members;

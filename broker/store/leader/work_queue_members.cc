@@ -80,6 +80,10 @@ void WorkQueue::ServeMembers() {
   for (Member& member : members_) {
     member.denied_before = std::min(member.denied_before, lowest_ready);
     if (jobs_.ready().empty() || !member.held.empty()) member.is_busy_elsewhere = false;
+    const auto copy = copies_.lower_bound({member.call.connection, 0});
+    if (copy != copies_.end() && copy->first == member.call.connection) {
+      member.is_busy_elsewhere = true;  // It may hang.
+    }
     if (member.state == Member::State::kWoken && member.woken_until_ms <= context_.now_ms) {
       member.state = Member::State::kBusy;
     }
