@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/base/log.h"
+
 namespace tern::session {
 namespace {
 
@@ -14,6 +16,17 @@ constexpr std::uint64_t kReserveRecordMs = 20;
 // A partition does not know what a member holds of the others. So a member that has acknowledged
 // nothing for this long asks for one job in each such interval, and idle members come first.
 constexpr std::uint64_t kJobPaceMs = 10;
+
+// Once a minute on each reactor.
+void WarnOfWaitingReader(const std::string& client_id, std::uint32_t bytes, std::uint64_t now_ms) {
+  thread_local std::uint64_t next_line_ms = 0;
+  if (now_ms < next_line_ms) return;
+  next_line_ms = now_ms + 60'000;
+  log::Warn(
+      "memory is short, so a stream's reader waits for a large message; disconnect readers that "
+      "have stalled, or raise node.memory",
+      {{"client", client_id}, {"bytes", bytes}});
+}
 
 }  // namespace
 
@@ -132,6 +145,8 @@ std::uint64_t StreamFeed::PullPages(bool has_room, std::uint64_t now_ms) {
         continue;
       partition.record_claim = setup_.budget.ReserveRecord(partition.next_bytes, now_ms);
       if (!partition.record_claim) {
+        if (setup_.budget.is_memory_short())
+          WarnOfWaitingReader(setup_.client_id, partition.next_bytes, now_ms);
         due_ms = now_ms + kReserveRecordMs;
         continue;
       }

@@ -27,6 +27,11 @@ std::int64_t GetWallLeadMs(const LoggedClock& clock, std::uint64_t shard_ms,
   return static_cast<std::int64_t>(wall_ms - clock.wall_ms - (shard_ms - clock.shard_ms));
 }
 
+// Streams count whether or not they have a max_age.
+bool HasRecords(const Shard& shard) {
+  return !shard.streams().logs().empty();
+}
+
 }  // namespace
 
 void MessageClock::ObserveLog() {
@@ -63,7 +68,7 @@ void MessageClock::CountDowntime() {
   proposed_.downtime_ms = std::min(proposed_.downtime_ms + gap_ms, kDowntimeMsMax);
 
   if (!context_.state->clock() || context_.node.options.wall_offset_ms == nullptr ||
-      !HasExpiringMessages())
+      !(HasExpiringMessages() || HasRecords(*context_.state)))
     return;
   if (wall_ms == 0 || proposed_.wall_ms == 0) {
     log::Warn(
@@ -94,7 +99,8 @@ void MessageClock::Update(std::uint64_t shard_ms) {
       wall_ms != 0 && !context_.node.nodes.is_standalone() && HasExpiringMessages() &&
       shard_ms >= std::max(context_.state->now_ms(), proposed_.shard_ms) + kIdleClockEntryMs;
   if (!is_first && !is_entry_due_ && !has_jumped && !is_idle) return;
-  if (has_proposed_ && std::abs(jump_ms) >= kClockErrorMs && HasExpiringMessages()) {
+  if (has_proposed_ && std::abs(jump_ms) >= kClockErrorMs &&
+      (HasExpiringMessages() || HasRecords(*context_.state))) {
     log::Warn("the wall clock has jumped; message expiry ignores the jump",
               {{"shard", context_.shard}, {"jump_s", jump_ms / 1000}});
   }
@@ -108,7 +114,7 @@ void MessageClock::Update(std::uint64_t shard_ms) {
 std::int64_t MessageClock::GetNextDeadline() const {
   // A jump that is not logged before a crash would count as downtime.
   const bool watches = context_.node.options.wall_offset_ms != nullptr &&
-                       (HasExpiringMessages() || !context_.state->streams().logs().empty());
+                       (HasExpiringMessages() || HasRecords(*context_.state));
   return watches ? next_check_ms_ : INT64_MAX;
 }
 
