@@ -8,6 +8,15 @@
 #include "broker/session/sessions.h"
 
 namespace tern::session {
+namespace {
+
+// Successive handles differ only in a few high bits, and must differ in the low bits of the result.
+std::uint32_t MixBits(std::uint64_t value) {
+  for (int round = 0; round < 3; ++round) value = (value ^ value >> 32U) * 0x9E3779B97F4A7C15U;
+  return static_cast<std::uint32_t>(value >> 40U);
+}
+
+}  // namespace
 
 std::uint64_t ReadWallTimeUs() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -19,8 +28,7 @@ std::uint64_t ReadWallTimeUs() {
 StreamSubscriptions::StreamSubscriptions(Client& client)
     : client_(client),
       packet_ids_(client.durable_ ? kConnectionNumbered : kQueueNumbered),
-      packet_count_(static_cast<std::uint32_t>(
-          (client.handle().raw() + client.sessions().now_ms()) * 0x9E3779B97F4A7C15U >> 40U)) {}
+      packet_count_(MixBits(client.handle().raw() + client.sessions().now_ms())) {}
 
 void StreamSubscriptions::Add(const StreamSubscription& subscription, std::string_view start) {
   StreamSubscription& kept =
