@@ -72,7 +72,14 @@ groups:
           description: "For 20 minutes, shards have had fewer replicas on running nodes than the replication factor. The log of the directory's leader says why no repair is possible."
 
       - alert: TernmqRestarts
-        expr: changes(process_start_time_seconds{job="ternmq"}[15m]) >= 3
+        # Rolling updates restart all nodes of a cluster equally often, so that alerts only at a higher number.
+        expr: |
+          changes(process_start_time_seconds{job="ternmq"}[15m]) >= 3
+          unless (
+            changes(process_start_time_seconds{job="ternmq"}[15m]) < 6
+            and on (namespace, service) min by (namespace, service) (changes(process_start_time_seconds{job="ternmq"}[15m])) >= 2
+            and on (namespace, service) count by (namespace, service) (changes(process_start_time_seconds{job="ternmq"}[15m])) > 1
+          )
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} keeps restarting"

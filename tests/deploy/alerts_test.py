@@ -24,7 +24,7 @@ CASES = {
                           ("ternmq_lease_remaining_seconds", "", "1.5x9", "0x3 1.5x6")], 5, {}),
     "TernmqShardsUnderReplicated": ([("ternmq_under_replicated_shards", "", "16x30", "16x12 0x18")], 25, {}),
     "TernmqNodeCutOff": ([("ternmq_lease_remaining_seconds", "", "1.5 0x20", "1.5 0 1.5x19")], 5, {}),
-    "TernmqRestarts": ([("process_start_time_seconds", 'job="ternmq"', "1 2 3 4x10", "1 2 3x11")], 8, {"job": "ternmq"}),
+    "TernmqRestarts": ([("process_start_time_seconds", 'job="ternmq"', "1 2 3 4x10", "1 2x12")], 8, {"job": "ternmq"}),
     "TernmqAuthFailures": ([("ternmq_auth_total", 'provider="password",result="refused"', "0+120x30", "0+30x30"),
                             ("ternmq_auth_total", 'provider="password",result="accepted"', "0+900x30", "0+900x30")], 20,
                            {"result": "refused"}),
@@ -138,7 +138,15 @@ def make_expiry_cases(notice_s, fraction):
             ([("a", "ternmq_tls_certificate_not_after_seconds", 'listener="psk"', "0x12")], None)]
 
 
+def make_restart_case(*counts, fires):
+    """Each node restarts so many times. Only the first may alert."""
+    inputs = [(node, "process_start_time_seconds", 'job="ternmq"', f"0+1x{count} {count}x12") for node, count in zip("abc", counts)]
+    return inputs, 'instance="a",job="ternmq"' if fires else None
+
+
 VANISHED_CASES |= {
+    "TernmqRestarts": [make_restart_case(3, fires=True), make_restart_case(2, fires=False), make_restart_case(3, 2, 0, fires=True),
+                       make_restart_case(3, 3, 2, fires=False), make_restart_case(6, 5, 5, fires=True)],
     "TernmqCertificateExpires": make_expiry_cases(14 * 86400, 4),
     "TernmqCertificateExpiresNow": make_expiry_cases(2 * 86400, 28),
     "TernmqStreamFull": make_gauge_cases("ternmq_stream_full", 'stream="s"', 1, 0),

@@ -72,7 +72,14 @@ groups:
           description: "For 20 minutes, shards have had fewer replicas on running nodes than the replication factor. The log of the directory's leader says why no repair is possible."
 
       - alert: TernmqRestarts
-        expr: changes(process_start_time_seconds{job="ternmq"}[15m]) >= 3
+        # Rolling updates restart all nodes of a cluster equally often, so that alerts only at a higher number.
+        expr: |
+          changes(process_start_time_seconds{job="ternmq"}[15m]) >= 3
+          unless (
+            changes(process_start_time_seconds{job="ternmq"}[15m]) < 6
+            and on (namespace, service) min by (namespace, service) (changes(process_start_time_seconds{job="ternmq"}[15m])) >= 2
+            and on (namespace, service) count by (namespace, service) (changes(process_start_time_seconds{job="ternmq"}[15m])) > 1
+          )
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} keeps restarting"
@@ -124,7 +131,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} failed to reload its configuration or credentials"
-          description: "The previous files remain in use. The log gives the file and line of the error."
+          description: "The previous files or entries remain in use. The log names the error."
 
       - alert: TernmqReconnectStorm
         # Clients that move here and stay, as in a rolling restart or a rebalance, change the number of connections and are subtracted.
