@@ -10,6 +10,9 @@ set -euo pipefail
 headless=$STATEFULSET-headless
 endpoint=
 problem=
+has_begun=
+# Less than Helm's default timeout, so that Helm shows the advice.
+patience=$((TIMEOUT_SECONDS < 180 ? TIMEOUT_SECONDS : 180))
 
 fail() {
   echo "cannot scale $STATEFULSET to replicaCount $REPLICAS: $*" >&2
@@ -78,12 +81,14 @@ may_have_surplus_pods() {
 # tolerates fewer failures; but while a remaining node is not serving, ternctl's safety check applies.
 request_leaves() {
   local node output force=()
+  ((${#unasked[@]} == ${#surplus[@]})) || has_begun=yes
   if ((healthy == REPLICAS)) && [[ $(ternctl cluster leave --help) == *--force* ]]; then force=(--force); fi
   for node in "${unasked[@]}"; do
     if ! output=$(run_ternctl cluster leave "$node" "${force[@]}"); then
       problem="$node cannot leave: $output"
       return
     fi
+    has_begun=yes
     echo "$node is leaving"
     [[ $down != *" $node "* ]] || echo "$node was down: delete the claim data-$node before you scale up again"
   done
@@ -136,8 +141,7 @@ find_missing_node() {
 
 # A cluster in which no node is ready has nothing to lose, and the upgrade may be its repair.
 await_all_nodes() {
-  # Less than Helm's default timeout, so that Helm shows the advice.
-  local end=$((SECONDS + (TIMEOUT_SECONDS < 180 ? TIMEOUT_SECONDS : 180)))
+  local end=$((SECONDS + patience))
   while fetch_states && find_missing_node && [[ $problem ]]; do
     if ((SECONDS >= end)); then
       echo "cannot start a rolling update: $problem, so stopping another pod could stop the cluster. Upgrade again when it is ready." \
@@ -164,6 +168,8 @@ while true; do
     ((REPLICAS > 1)) || fail "a cluster cannot become a standalone node; keep at least 2, or migrate to a new release"
     problem="still members: ${surplus[*]}"
     request_leaves
+    # Helm does not end the Job when it times out. A scale-down that has not begun by then must not begin later.
+    if ((SECONDS >= patience)) && [[ ! $has_begun ]]; then fail "$problem"; fi
   elif [[ ! $last_answer ]] && ! may_have_surplus_pods; then
     echo "there are no pods beyond the first $REPLICAS"
     [[ ! ${UPDATED_PODS-} || ! ${TOKEN_FILE-} ]] || await_all_nodes
