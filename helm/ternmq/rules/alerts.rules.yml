@@ -77,8 +77,8 @@ groups:
           changes(process_start_time_seconds{job="ternmq"}[15m]) >= 3
           unless (
             changes(process_start_time_seconds{job="ternmq"}[15m]) < 6
-            and on (namespace, service) min by (namespace, service) (changes(process_start_time_seconds{job="ternmq"}[15m])) >= 2
-            and on (namespace, service) count by (namespace, service) (changes(process_start_time_seconds{job="ternmq"}[15m])) > 1
+            and on (job, namespace, service) min by (job, namespace, service) (changes(process_start_time_seconds{job="ternmq"}[15m])) >= 2
+            and on (job, namespace, service) count by (job, namespace, service) (changes(process_start_time_seconds{job="ternmq"}[15m])) > 1
           )
         labels: {severity: critical}
         annotations:
