@@ -101,7 +101,7 @@ TEST_F(StreamTime, ASequenceNumberAloneResumesOrStartsAnewToo) {
   // As release 0.8 and a restore leave a position.
   const auto read_and_leave = [this] {
     Peer& reader = Connect("r", 10, true);
-    const Texts got = Drain(reader);
+    Texts got = Drain(reader);
     rig.store().shared().catalog_source.SetFormat13(false);
     reader.Close();
     Pass(20);

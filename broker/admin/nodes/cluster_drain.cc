@@ -44,13 +44,13 @@ std::string FindQuorumRisk(Nodes& nodes, const std::string& name) {
 Outcome AwaitOtherReplicas(Nodes& nodes, const std::string& name) {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(5);
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
-    const std::string risk = FindQuorumRisk(nodes, name);
+    std::string risk = FindQuorumRisk(nodes, name);
     if (risk.empty()) return {};
     if (std::chrono::steady_clock::now() < deadline) continue;
-    return {Outcome::Kind::kConflict,
-            risk + ", so stopping node " + name +
-                " could cost the quorum; see ternctl cluster shards and try again later, or pass "
-                "--force (in the API: force)"};
+    risk.append(", so stopping node ").append(name);
+    return {Outcome::Kind::kConflict, risk +
+                                          " could cost the quorum; see ternctl cluster shards and "
+                                          "try again later, or pass --force (in the API: force)"};
   }
 }
 
