@@ -9,6 +9,8 @@ namespace {
 constexpr std::ptrdiff_t kQuestionsMax = 8;
 // A node that has been down for less is expected back.
 constexpr std::uint64_t kRestartMs = 10'000;
+// A joining node has this long to get into the serving set. SUBACKs may wait for it meanwhile (G3).
+constexpr std::uint64_t kJoinGraceMs = 4000;
 
 }  // namespace
 
@@ -39,8 +41,9 @@ void Leader::OnQuestion(const LeaseQuestion& question, std::uint64_t now_ms) {
     links_.Report(question.node, question.unreachable, now_ms);
     CountApplied();
     // This refusal is not final, so a link that returns before the lease ends costs nothing.
+    if (!known.first_asked_ms) known.first_asked_ms = now_ms;
     const bool is_up = directory_.nodes().Find(question.node)->life == Node::Life::kUp;
-    if (is_up && serving_set_ && !serving_set_->test(PlaceOf(question.node)))
+    if (IsExcluded(question.node) && (is_up || now_ms >= *known.first_asked_ms + kJoinGraceMs))
       refusal = LeaseRefusal::kNotLinked;
   }
   if (refusal != LeaseRefusal::kNone) {
@@ -51,6 +54,12 @@ void Leader::OnQuestion(const LeaseQuestion& question, std::uint64_t now_ms) {
     waiting_.erase(std::ranges::find_if(waiting_, asked_before));
   }
   waiting_.push_back({question.node, question.incarnation, question.number, 0});
+}
+
+bool Leader::DefersRegistration(const Registration& registration) const {
+  const Node* const node = directory_.nodes().FindDisk(registration.disk);
+  // A new process may have a new address, which its peers need to judge their links.
+  return node != nullptr && node->boot == registration.boot && IsExcluded(node->id);
 }
 
 void Leader::OnFarewell(NodeId node, Incarnation incarnation) {

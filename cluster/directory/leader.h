@@ -71,6 +71,8 @@ class Leader {
   // Only its nodes come up and stay up. Without one, broken links are settled pair by pair.
   void SetServingSet(std::optional<NodeSet> nodes) { serving_set_ = nodes; }
   void OnQuestion(const LeaseQuestion& question, std::uint64_t now_ms);
+  // A process that was declared down stays down while it is outside the serving set.
+  [[nodiscard]] bool DefersRegistration(const Registration& registration) const;
   // The node goes by itself (SIGTERM): its end need not wait for its lease.
   void OnFarewell(NodeId node, Incarnation incarnation);
   // What was to come of a SectionChange has in one shard, as its leader says: a learner votes
@@ -101,9 +103,13 @@ class Leader {
     // there; where its NodeUp will stand.
     std::optional<raft::LogIndex> must_apply;
     std::optional<raft::LogIndex> up_at;
+    std::optional<std::uint64_t> first_asked_ms;
   };
 
   Known& Of(NodeId node, Incarnation incarnation);
+  [[nodiscard]] bool IsExcluded(NodeId node) const {
+    return serving_set_ && !serving_set_->test(PlaceOf(node));
+  }
   void DeclareDown(std::uint64_t now_ms);
   void LetGo(std::uint64_t now_ms);
   void BringUp(std::uint64_t now_ms);

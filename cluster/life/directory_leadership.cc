@@ -92,6 +92,7 @@ void DirectoryLeadership::HandleRequest(const Word& request, std::uint64_t now_m
 
 void DirectoryLeadership::RegisterNode(const directory::Registration& registration,
                                        std::uint64_t now_ms) {
+  if (leader_.DefersRegistration(registration)) return;
   std::erase_if(registering_since_ms_, [now_ms](const auto& since) {
     return now_ms >= since.second + kRegistrationHoldMs;
   });

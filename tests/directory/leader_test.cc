@@ -276,6 +276,29 @@ TEST_F(DirectoryLeader, ANodeOutsideTheServingSetGoesUnlessItReturnsWithinItsLea
   EXPECT_EQ(LifeOf(3), Life::kUp);
 }
 
+// SUBACKs wait for a joining node, so it must not stay behind a bad link.
+TEST_F(DirectoryLeader, AJoiningNodeOutsideTheServingSetGoesAndRegistersOnlyFromInside) {
+  const Registration process{names[1], Disk(2), "host:1", {1, 2}, FormatVersion(1)};
+  Commit(DownEntry{NodeId(2), Incarnation(1), DownEntry::Why::kLease});
+  Commit(RegisterEntry{process});
+  leader->SetServingSet(NodeSet(0b101));
+  const auto run = [this](int steps) {
+    while (steps-- > 0) {
+      leader->OnQuestion(Question(NodeId(2), Incarnation(2)), now_ms);
+      Run(100, {NodeId(1), NodeId(3)});
+    }
+  };
+  run(50);
+  EXPECT_EQ(LifeOf(2), Life::kJoining);
+  run(20);
+  EXPECT_EQ(LifeOf(2), Life::kDown);
+
+  EXPECT_TRUE(leader->DefersRegistration(process));
+  EXPECT_FALSE(leader->DefersRegistration({names[1], Disk(2), "new:1", {2, 2}, FormatVersion(1)}));
+  leader->SetServingSet(NodeSet(0b111));
+  EXPECT_FALSE(leader->DefersRegistration(process));
+}
+
 // Rule 5: what every up node has applied, and no less because somebody is new.
 TEST_F(DirectoryLeader, AllAppliedIsTheLowestOfThoseThatAreUp) {
   Run(500, all);

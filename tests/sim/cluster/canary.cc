@@ -37,10 +37,12 @@ void Canary::SendSubscribe(std::string_view filter) {
   subscribe.packet_id = 1;
   subscribe.subscriptions = tern::mqtt::Subscriptions(std::span(&wanted, 1));
   wire_.Send(subscribe, kCanaryVersion);
+  ++unacknowledged_;
 }
 
 void Canary::Publish(const std::string& client_id, std::size_t payload_bytes) {
   Connect(client_id, /*is_durable=*/false);
+  SendSubscribe(client_id);
   SendPublish(kCanaryTopic, std::string(payload_bytes, '\0'));
 }
 
@@ -59,6 +61,7 @@ void Canary::SendPublish(std::string_view topic, std::string_view payload) {
   publish.packet_id = 1;
   publish.qos = tern::mqtt::QoS{1};
   wire_.Send(publish, kCanaryVersion);
+  ++unacknowledged_;
 }
 
 // Returns true if it is its own.
@@ -78,12 +81,20 @@ bool Canary::Poll() {
   using tern::mqtt::PacketType;
   wire_.Pump();
   for (tern::mqtt::Frame frame; wire_.Take(frame);) {
-    const bool is_ack = frame.type() == PacketType::kPuback || frame.type() == PacketType::kSuback;
-    if (job_.empty() ? is_ack : frame.type() == PacketType::kPublish && FinishJob(frame))
+    if (frame.type() == PacketType::kPuback || frame.type() == PacketType::kSuback)
+      --unacknowledged_;
+    if (job_.empty() ? unacknowledged_ == 0
+                     : frame.type() == PacketType::kPublish && FinishJob(frame))
       return true;
     is_connected_ = true;
   }
   return false;
+}
+
+const char* Canary::NameAwaited() const {
+  if (!is_connected_) return "CONNACK";
+  if (unacknowledged_ == 0) return "job";
+  return unacknowledged_ == 1 ? "PUBACK" : "SUBACK";
 }
 
 }  // namespace tern::sim::cluster

@@ -1,4 +1,4 @@
-// A client that connects, makes one request and waits for its acknowledgement. It is not part of
+// A client that connects, makes its requests and waits for their acknowledgements. It is not part of
 // the run's story, so the safety checkers do not see it.
 #pragma once
 
@@ -20,12 +20,13 @@ class Canary {
 
   // Creates a durable session that gets what canaries publish.
   void Subscribe(const std::string& client_id);
+  // Subscribes to a filter of its own first, whose route every node has to acknowledge.
   void Publish(const std::string& client_id, std::size_t payload_bytes);
   // Joins the queue, publishes a job, and finishes jobs until it has got that one.
   void Work(const std::string& client_id, const std::string& queue, const std::string& topic);
-  // Returns true when the acknowledgement or the job has come.
+  // Returns true when the acknowledgements or the job have come.
   [[nodiscard]] bool Poll();
-  [[nodiscard]] bool is_connected() const { return is_connected_; }
+  [[nodiscard]] const char* NameAwaited() const;
   [[nodiscard]] bool is_closed() const { return wire_.over(); }
 
  private:
@@ -37,6 +38,7 @@ class Canary {
   mqtt::Wire wire_;
   std::string job_;  // its payload; empty unless it works
   bool is_connected_ = false;
+  int unacknowledged_ = 0;
 };
 
 }  // namespace tern::sim::cluster

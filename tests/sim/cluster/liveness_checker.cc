@@ -17,7 +17,7 @@ constexpr Micros kCanaryPause = kSecond;
 struct LivenessTerms {
   Micros deadline;
   Micros watched;   // after the deadline; longer than the period of a flapping link
-  Micros patience;  // for CONNACK and PUBACK together
+  Micros patience;  // for CONNACK, SUBACK and PUBACK together
   std::size_t payload_bytes;
 };
 constexpr LivenessTerms kAfterFailure{10 * kSecond, 4 * kSecond, 2 * kSecond, 8};
@@ -204,9 +204,8 @@ std::string LivenessChecker::RunCanaries(const LastingFaults& faults) {
       is_any_ready = is_any_ready || IsReady(place);
       // A job takes as long again after its publish.
       if (!is_due || now_ <= watch.since + terms.patience * (watch.is_worker ? 2 : 1)) continue;
-      const char* const awaited = watch.is_worker ? "job" : "PUBACK";
       return NameOf(place) + " is ready, but owes a " +
-             (watch.canary && watch.canary->is_connected() ? awaited : "CONNACK") + " since " +
+             (watch.canary ? watch.canary->NameAwaited() : "CONNACK") + " since " +
              format_time(watch.since);
     }
     if (is_due && !is_any_ready) return "no node is ready " + format_time(now_);
