@@ -139,14 +139,16 @@ def make_expiry_cases(notice_s, fraction):
 
 
 def make_restart_case(*counts, fires):
-    """Each node restarts so many times. Only the first may alert."""
-    inputs = [(node, "process_start_time_seconds", 'job="ternmq"', f"0+1x{count} {count}x12") for node, count in zip("abc", counts)]
+    """Each node restarts so many times, or has these samples. Only the first may alert."""
+    inputs = [(node, "process_start_time_seconds", 'job="ternmq"', f"0+1x{count} {count}x12" if isinstance(count, int) else count)
+              for node, count in zip("abc", counts)]
     return inputs, 'instance="a",job="ternmq"' if fires else None
 
 
 VANISHED_CASES |= {
     "TernmqRestarts": [make_restart_case(3, fires=True), make_restart_case(2, fires=False), make_restart_case(3, 2, 0, fires=True),
-                       make_restart_case(3, 3, 2, fires=False), make_restart_case(6, 5, 5, fires=True)],
+                       make_restart_case(3, 3, 2, fires=False), make_restart_case(6, 5, 5, fires=True),
+                       make_restart_case(3, 3, "_x6 7x9", fires=False), make_restart_case(3, 3, "7x1 stale", fires=False)],
     "TernmqCertificateExpires": make_expiry_cases(14 * 86400, 4),
     "TernmqCertificateExpiresNow": make_expiry_cases(2 * 86400, 28),
     "TernmqStreamFull": make_gauge_cases("ternmq_stream_full", 'stream="s"', 1, 0),

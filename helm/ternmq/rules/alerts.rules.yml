@@ -73,12 +73,16 @@ groups:
 
       - alert: TernmqRestarts
         # Rolling updates restart all nodes of a cluster equally often, so that alerts only at a higher number.
+        # Nodes that were added or removed meanwhile do not count against that.
         expr: |
           changes(process_start_time_seconds{job="ternmq"}[15m]) >= 3
           unless (
             changes(process_start_time_seconds{job="ternmq"}[15m]) < 6
-            and on (job, namespace, service) min by (job, namespace, service) (changes(process_start_time_seconds{job="ternmq"}[15m])) >= 2
-            and on (job, namespace, service) count by (job, namespace, service) (changes(process_start_time_seconds{job="ternmq"}[15m])) > 1
+            and on (job, namespace, service) count by (job, namespace, service) (changes(process_start_time_seconds{job="ternmq"}[15m]) >= 2) > 1
+            unless on (job, namespace, service) (
+              changes(process_start_time_seconds{job="ternmq"}[15m]) < 2
+              and process_start_time_seconds{job="ternmq"} offset 10m and process_start_time_seconds{job="ternmq"}
+            )
           )
         labels: {severity: critical}
         annotations:
