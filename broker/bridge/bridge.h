@@ -55,6 +55,10 @@ class Bridge final : public std::enable_shared_from_this<Bridge>,
   // session::BridgeObserver
   void OnClaimed(const session::ClaimAnswer& answer) override;
   void OnSubscribed(std::span<const mqtt::Reason> codes) override;
+  void OnRetainedPage(std::span<const session::MessageRef> messages,
+                      const std::optional<std::string>& next) override {
+    if (link_) link_->OnRetainedPage(messages, next);
+  }
   void OnClientClosed(std::string_view why) override;
   // Endpoint::Delegate
   void OnPacket(Endpoint& endpoint, const mqtt::Frame& frame) override;
@@ -64,6 +68,9 @@ class Bridge final : public std::enable_shared_from_this<Bridge>,
   // Link::Delegate
   void OnRemoteSubscribed(std::string refusal) override;
   void OnRefusalEnded() override;
+  void ScanRetained(std::string_view filter, std::string_view cursor) override {
+    local_.ScanRetained(filter, cursor);
+  }
   void OnLinkTimeout(std::string why) override { FailRemote(std::move(why)); }
 
   void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;

@@ -142,6 +142,12 @@ void Bridge::OnConnack(const mqtt::Frame& frame) {
   WarnOfFallback(definition_, redial_);
   connack_timed_out_ = false;
   terms_ = NegotiateTerms(definition_, redial_.dialect(), *connack);
+  if (terms_.version == mqtt::Version::k5 &&
+      connack->properties.subscription_identifiers_available) {
+    // It differs from that of the previous connection, which another node may have made.
+    constexpr std::uint64_t kIdsMax = 2'097'151;  // three bytes
+    terms_.subscription_id = static_cast<std::uint32_t>(1 + reactor_.now_ms() % kIdsMax);
+  }
   redial_.RecordConnected(reactor_.now_ms());
   monitor_->connects.Add();
   remote_.connection().PauseReading(net::PauseCause::kAnswer);

@@ -23,6 +23,8 @@ struct RemoteTerms {
   std::uint16_t keep_alive_s = 0;
   mqtt::QoS state_qos = mqtt::QoS::k1;  // of the state message
   bool session_present = false;
+  // For this connection's subscriptions; 0 if the remote broker takes none.
+  std::uint32_t subscription_id = 0;
 };
 
 // The result points into the arguments.

@@ -43,6 +43,7 @@ Failure InRelay::OnRemotePublish(mqtt::Publish publish) {
     return Track(publish, true);
   }
   if (is_loop) return DropMessage(publish, Drop::kLoop);
+  if (publish.retain && IsUnchangedValue(publish, *topic)) return Track(publish, true);
 
   const config::Mqtt& limits = context_.sessions.settings();
   mqtt::Publish sent = publish;
@@ -65,6 +66,17 @@ Failure InRelay::OnRemotePublish(mqtt::Publish publish) {
   context_.monitor.in.bytes.Add(sent.payload.size());
   if (sent.qos != mqtt::QoS::k0) topics_.Add(publish.packet_id, publish.topic);
   return Track(publish, sent.qos == mqtt::QoS::k0);
+}
+
+// A queued message has the subscription identifier of an earlier connection.
+bool InRelay::IsUnchangedValue(const mqtt::Publish& publish, std::string_view local_topic) {
+  const RemoteTerms& terms = context_.terms;
+  bool may_be_queued = terms.session_present && publish.qos != mqtt::QoS::k0;
+  for (const std::uint32_t id : publish.subscription_ids) {
+    if (id == terms.subscription_id) may_be_queued = false;
+  }
+  return fetch_filter_.IsUnchanged(local_topic, publish.payload, may_be_queued,
+                                   context_.sessions.now_ms());
 }
 
 // A value with our mark was sent by this bridge, which it shows even after a restart.

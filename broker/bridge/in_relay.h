@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "broker/bridge/failure.h"
+#include "broker/bridge/fetch_filter.h"
 #include "broker/bridge/inflight_topics.h"
 #include "broker/bridge/relay_context.h"
 #include "broker/mqtt/packets.h"
@@ -51,6 +52,7 @@ class InRelay {
   void set_merging(bool merging) { merging_ = merge_progress_ = merging; }
   // Whether the first value of a two-way topic on this connection has come since the last call.
   [[nodiscard]] bool TakeMergeProgress() { return std::exchange(merge_progress_, false); }
+  [[nodiscard]] FetchFilter& fetch_filter() { return fetch_filter_; }
 
  private:
   // Acknowledgements go out in the order of their publishes [MQTT-4.6.0-2].
@@ -63,6 +65,7 @@ class InRelay {
   // Records the value of a two-way topic. True if it must not be published.
   [[nodiscard]] bool MergeValue(const mqtt::Publish& publish, std::string_view local_topic,
                                 bool is_loop);
+  [[nodiscard]] bool IsUnchangedValue(const mqtt::Publish& publish, std::string_view local_topic);
   void Block(std::string_view topic, mqtt::Reason reason);
   [[nodiscard]] Failure Track(const mqtt::Publish& publish, bool done);
   void SendDueAcks();
@@ -72,6 +75,7 @@ class InRelay {
   const bool two_way_;
   bool merging_ = false;
   bool merge_progress_ = false;
+  FetchFilter fetch_filter_;
   Failure blockage_;
   std::string topic_buffer_;
   std::string reverse_topic_buffer_;

@@ -29,6 +29,8 @@ class Link final : private net::TimerOwner {
     // The remote broker has accepted a stream or queue that it had refused, and refuses nothing
     // else.
     virtual void OnRefusalEnded() = 0;
+    // Asks the local store for a page, which goes to OnRetainedPage().
+    virtual void ScanRetained(std::string_view filter, std::string_view cursor) = 0;
     // May destroy the link.
     virtual void OnLinkTimeout(std::string why) = 0;
 
@@ -57,6 +59,8 @@ class Link final : private net::TimerOwner {
   [[nodiscard]] Failure OnRemotePacket(const mqtt::Frame& frame);
   [[nodiscard]] Failure OnOversizedPublish(const mqtt::Publish& header);
   void OnDrained(Endpoint& endpoint);
+  void OnRetainedPage(std::span<const session::MessageRef> messages,
+                      const std::optional<std::string>& next);
   // The remote connection has ended. Returns `why`, and the message that may have caused it.
   [[nodiscard]] std::string OnRemoteLost(const std::string& why);
   [[nodiscard]] std::string DescribeIncoming() const { return in_.DescribeOldest(); }
@@ -100,6 +104,7 @@ class Link final : private net::TimerOwner {
   // `resumed`: the remote broker has shown that it has our old session.
   void ResolveInherited(bool resumed);
   void AdvanceSetup();
+  void ScanRetained(std::string_view cursor);
   void SendSubscriptions();
   void SendSubscription(mqtt::PacketId id, Filter filter);
   void OnSetupTimer();
@@ -135,6 +140,8 @@ class Link final : private net::TimerOwner {
   InRelay in_;
   std::vector<Filter> subscribe_;
   std::vector<std::string> unsubscribe_;
+  // SUBSCRIBE waits until the FetchFilter has the local retained values of these filters.
+  std::vector<std::string> unscanned_;
   const bool session_may_be_new_;
   Step step_ = Step::kAwaitingRepeats;
   std::uint32_t ticks_ = 0;     // of this step

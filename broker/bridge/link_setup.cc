@@ -5,6 +5,7 @@
 
 #include "broker/bridge/link.h"
 #include "broker/streams/subscription.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::bridge {
 
@@ -24,11 +25,36 @@ constexpr std::uint32_t kTicksMax = 40;
 // session. A new remote session therefore stays silent, and any message proves an old one.
 void Link::Start() {
   if (context_.terms.keep_alive_s != 0) SchedulePing();
+  unscanned_ = context_.topics.ListIncomingFilters();
+  ScanRetained({});
   const bool present = context_.terms.session_present;
   if (present && session_may_be_new_ && in_.has_inherited()) {
     return reactor_.ArmDeadline(setup_timer_, reactor_.now_ms() + kRepeatsMs);
   }
   ResolveInherited(present);
+}
+
+void Link::ScanRetained(std::string_view cursor) {
+  if (unscanned_.empty()) return AdvanceSetup();
+  delegate_.ScanRetained(tenancy::QualifyTopic(context_.tenant, unscanned_.back()), cursor);
+}
+
+void Link::OnRetainedPage(std::span<const session::MessageRef> messages,
+                          const std::optional<std::string>& next) {
+  if (unscanned_.empty()) return;
+  bool has_room = true;
+  for (const session::MessageRef& message : messages) {
+    const std::string_view topic = message->view().topic;
+    has_room = in_.fetch_filter().AddStored(
+        context_.tenant.empty() ? topic : tenancy::SplitTopic(topic).local,
+        message->view().payload);
+  }
+  if (!has_room) {
+    unscanned_.clear();
+  } else if (!next) {
+    unscanned_.pop_back();
+  }
+  ScanRetained(next.value_or(""));
 }
 
 void Link::ResolveInherited(bool resumed) {
@@ -46,7 +72,7 @@ void Link::AdvanceSetup() {
     ticks_ = 0;
     reactor_.ArmAfter(setup_timer_, kTickMs);
   };
-  if (step_ == Step::kReleasing && !in_.is_releasing()) {
+  if (step_ == Step::kReleasing && !in_.is_releasing() && unscanned_.empty()) {
     if (merges) return begin_ticks(Step::kDraining);
     SendSubscriptions();
   }
@@ -107,6 +133,7 @@ void Link::SendSubscriptions() {
   step_ = Step::kSubscribing;
   reactor_.ArmDeadline(setup_timer_, reactor_.now_ms() + kSubscribeMs);
   in_.set_merging(true);
+  in_.fetch_filter().Begin(reactor_.now_ms());
   const RemoteTerms& terms = context_.terms;
   const auto max_qos =
       std::min(terms.max_qos, static_cast<mqtt::QoS>(context_.sessions.settings().max_qos));
@@ -132,6 +159,7 @@ void Link::SendSubscription(mqtt::PacketId id, Filter filter) {
                                   .retain_handling = 0};
   mqtt::Subscribe packet;
   packet.packet_id = id;
+  packet.subscription_id = context_.terms.subscription_id;
   packet.subscriptions = mqtt::Subscriptions(std::span(&wanted, 1));
   context_.remote.Send(packet, context_.terms.version);
   unanswered_filters_.emplace(id, std::move(filter));

@@ -101,6 +101,11 @@ void LocalSession::Unsubscribe(std::vector<std::string> filters) {
   if (!filters.empty()) sessions_.store().Unsubscribe(client_, std::move(filters));
 }
 
+void LocalSession::ScanRetained(std::string_view filter, std::string_view cursor) {
+  constexpr std::uint32_t kPageMessages = 1000;
+  sessions_.store().ScanRetained(client_, 0, filter, cursor, kPageMessages);
+}
+
 void LocalSession::PublishRetained(const mqtt::MessageView& message) {
   sessions_.Find(client_)->inbound().PublishRetained(message);
 }

@@ -38,6 +38,8 @@ class LocalSession {
   // The same, and queues their retained messages. Only those have a subscription identifier.
   void Replay(std::span<const Filter> filters);
   void Unsubscribe(std::vector<std::string> filters);
+  // The observer gets the page.
+  void ScanRetained(std::string_view filter, std::string_view cursor);
   void PublishRetained(const mqtt::MessageView& message);
 
  private:

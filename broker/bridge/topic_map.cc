@@ -44,6 +44,15 @@ std::vector<Filter> TopicMap::RemoteFilters() const {
   return MergeFilters(incoming_);
 }
 
+std::vector<std::string> TopicMap::ListIncomingFilters() const {
+  std::vector<std::string> filters;
+  for (const Mapping& mapping : incoming_) {
+    // A shared subscription fetches no retained values.
+    if (!mapping.shared()) filters.push_back(mapping.target_filter);
+  }
+  return filters;
+}
+
 std::optional<std::string_view> TopicMap::MapTopic(std::span<const Mapping> mappings,
                                                    std::string_view topic, std::string& buffer) {
   bool matched = false;

@@ -48,6 +48,8 @@ class TopicMap {
   // The subscriptions of each side, in rule order. Equal filters are merged, with the highest QoS.
   [[nodiscard]] std::vector<Filter> LocalFilters() const;
   [[nodiscard]] std::vector<Filter> RemoteFilters() const;
+  // The local side of the `in` rules.
+  [[nodiscard]] std::vector<std::string> ListIncomingFilters() const;
 
  private:
   struct Mapping : config::BridgeMapping {

@@ -5,7 +5,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "broker/auth/identity.h"
@@ -34,6 +36,9 @@ class BridgeObserver {
   // After a refusal (ClaimAnswer::runner_definition) the client may log in again.
   virtual void OnClaimed(const ClaimAnswer& answer) = 0;
   virtual void OnSubscribed(std::span<const mqtt::Reason> codes) = 0;
+  // The answer to Store::ScanRetained() with the client's handle.
+  virtual void OnRetainedPage(std::span<const MessageRef> messages,
+                              const std::optional<std::string>& next) = 0;
   // The client has ended; the observer must stop observing it.
   virtual void OnClientClosed(std::string_view why) = 0;
 

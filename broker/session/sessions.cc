@@ -254,6 +254,8 @@ void Sessions::OnRelease(net::ConnectionHandle connection, std::uint64_t sequenc
 void Sessions::OnRetainedPage(net::ConnectionHandle connection, std::uint32_t scan,
                               std::span<const MessageRef> messages,
                               const std::optional<std::string>& next) {
+  if (BridgeObserver* bridge = FindBridgeObserver(connection))
+    return bridge->OnRetainedPage(messages, next);
   if (Client* client = Find(connection)) client->OnRetainedPage(scan, messages, next);
 }
 

@@ -4,6 +4,7 @@ import time
 
 from bridge_case import NAME, RETAIN_AS_PUBLISHED, BridgeCase, make_bridge, make_rule
 from harness import main, wait_for
+from support.admin_port import ask
 from support.bridge_log import CONNECTED, FAILED, BridgeLog
 from support.mosquitto import needs_mosquitto
 
@@ -139,12 +140,31 @@ class RetainedTest(BridgeCase):
         witness = self.connect(remote, client_id="witness", durable=True)
         self.assertEqual(summarize([witness.read(), witness.read()], "topic", "payload"), [("out/a", b""), ("out/b", b"b")])
         self.assertEqual(self.read_retained(remote, "out"), {"out/b": b"b"})
-        self.assertEqual(at_local.read().payload, b"theirs")
+        # The unchanged incoming value is not published again.
+        self.publish(remote, "in/next", b"next")
+        self.assertEqual(at_local.read().payload, b"next")
 
         remote.kill()
         remote.persistence = False
         remote.start()
         wait_for(lambda: self.read_retained(remote, "out") == {"out/b": b"b"}, "the value, at a remote that lost its state")
+
+    def test_a_stream_gets_each_retained_reading_once_across_reconnects(self):
+        remote = self.make_mosquitto().start()
+        local = self.start_connected(make_bridge(remote.port))
+        self.assertEqual(ask(local, "POST", "/streams", {"name": "s", "filters": ["in/#"], "max_bytes": "1MiB"})[0], 200)
+        for name in ("same", "queued", "changed"):
+            self.publish(remote, f"in/{name}", b"1", retain=True)
+        self.connect(local, "$stream/s@earliest").read_payloads(3)
+        local.stop()
+        self.publish(remote, "in/queued", b"1", b"1", b"2", retain=True)
+        self.publish(remote, "in/changed", b"3", qos=0, retain=True)
+        local.start_again().await_ready()
+        self.await_state(local, b"1")
+        reader = self.connect(local, "$stream/s@earliest")
+        self.assertEqual(sorted(reader.read_payloads(7)), [b"1"] * 5 + [b"2", b"3"])
+        self.publish(remote, "in/same", b"1", b"end", retain=True)
+        self.assertEqual(reader.read_payloads(2), [b"1", b"end"])
 
 
 @needs_mosquitto
