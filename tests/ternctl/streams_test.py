@@ -161,7 +161,7 @@ class CommonCases:
         dead = list_dead()
         self.assertEqual([(each["original_time"], each["attempts"], each["reason"]) for _, each in sorted(dead.items())],
                          [(times[n], *((2, "failed") if n >= 7 else (1, "rejected"))) for n in range(10)])
-        self.assertRegex(self.ctl("stream read @.dead @/8"), f"ORIGINAL_TIME +ATTEMPTS .*\n.* @/8 +{times[8]} +2 +failed +8\n")
+        self.assertRegex(self.ctl("stream read @.dead @/8"), f"ORIGINAL_TIME +ATTEMPTS .*\n.* @/8 +failed +{times[8]} +2 +8\n")
         for line in ("discard @ --filter @/none", "retry @ --filter @/1 --reason failed", "discard @ --offsets 0:1000"):
             self.assertIn("no dead letter of @ matches", self.ctl(f"queue {line}", 1))
         self.assertEqual(self.ctl("queue retry @ --filter +/5"), "retried 1 dead letter\n")

@@ -36,9 +36,8 @@ std::vector<std::string> GetRecordCells(const Json& message, bool has_reason) {
                                  message.value("topic", "")};
   if (has_reason) {
     const auto attempts = message.value("attempts", 0U);
-    cells.insert(cells.end(),
-                 {message.value("original_time", "-"),
-                  attempts == 0 ? "-" : std::to_string(attempts), message.value("reason", "")});
+    cells.insert(cells.end(), {message.value("reason", ""), message.value("original_time", "-"),
+                               attempts == 0 ? "-" : std::to_string(attempts)});
   }
   cells.emplace_back(payload->begin(), payload->end());
   return cells;
@@ -50,7 +49,7 @@ Answer PrintStream(const AdminPort& port, const StreamReadArguments& arguments, 
   const bool has_reason = arguments.name.ends_with(".dead");
   TextTable table =
       has_reason
-          ? TextTable({"TIME", "OFFSET", "TOPIC", "ORIGINAL_TIME", "ATTEMPTS", "REASON", "PAYLOAD"})
+          ? TextTable({"TIME", "OFFSET", "TOPIC", "REASON", "ORIGINAL_TIME", "ATTEMPTS", "PAYLOAD"})
           : TextTable({"TIME", "OFFSET", "TOPIC", "PAYLOAD"});
   // Without an end, a busy stream might never be read to its last page.
   const std::string to = arguments.to.empty() && !arguments.follows ? "latest" : arguments.to;
