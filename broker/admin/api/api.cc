@@ -30,6 +30,7 @@ using admission::AdminTokens;
 using Kind = Outcome::Kind;
 
 constexpr std::uint32_t kRefusedLinesPerSecond = 10;
+constexpr std::size_t kLargeAnswerBytes = std::size_t{1} << 20U;
 
 HttpAnswer Refusal(const Outcome& outcome) {
   ternmq::admin::v1::Problem problem;
@@ -276,6 +277,9 @@ Outcome Api::Run(const CallTable::Found& found, const Caller& caller, const Http
     response.content_type = "text/plain; version=0.0.4; charset=utf-8";
     return outcome;
   }
+  // The conversion needs several times the answer's size (G9).
+  std::unique_lock one_at_a_time(large_answer_mutex_, std::defer_lock);
+  if (answer->ByteSizeLong() > kLargeAnswerBytes) one_at_a_time.lock();
   if (Outcome written = WriteJson(*answer, response.body); !written.done()) return written;
   response.body += '\n';
   return outcome;

@@ -101,7 +101,8 @@ class Api {
   const auth::AccountSource* const accounts_ = nullptr;
   const CallTable table_;
   const std::string description_;  // of the API, see openapi.h
-  mutable std::mutex mutex_;       // of what follows; held for a few moves
+  std::mutex large_answer_mutex_;
+  mutable std::mutex mutex_;  // of what follows; held for a few moves
   std::condition_variable ended_;
   std::shared_ptr<const admission::AdminTokens> tokens_;
   std::shared_ptr<const JwtAuthenticator> jwt_;

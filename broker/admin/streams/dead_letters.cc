@@ -12,6 +12,7 @@
 #include "broker/admin/streams/stream_status.h"
 #include "broker/mqtt/topic.h"
 #include "broker/streams/subscription.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::admin {
 namespace {
@@ -102,6 +103,12 @@ Outcome PlanDeadLetterWork(NodeCalls& node, const std::shared_ptr<const streams:
     return {Outcome::Kind::kConflict,
             "selecting dead letters needs data format 13; finish the upgrade of all nodes first"};
   }
+  // For TENANT:NAME the filter may be local, as it is with the field `tenant`.
+  const std::string filter =
+      !selection.has_filter() || tenancy::HasPrefix(selection.filter()) ||
+              !selection.tenant().empty()
+          ? selection.filter()
+          : tenancy::QualifyTopic(tenancy::SplitStream(queue.name).tenant, selection.filter());
   for (std::uint32_t partition = 0; partition < dead.partitions; ++partition) {
     const streams::PartitionStatus* const part = status.Find(dead, partition);
     if (part == nullptr) return TooSlow();
@@ -110,7 +117,7 @@ Outcome PlanDeadLetterWork(NodeCalls& node, const std::shared_ptr<const streams:
     const auto add_range = [&](std::uint64_t from, std::uint64_t before) {
       if (before > part->end.offset) return;
       work.ranges.push_back(
-          {{queue.id, partition}, before, from, selection.filter(), selection.reason(), deletes});
+          {{queue.id, partition}, before, from, filter, selection.reason(), deletes});
     };
     if (selection.has_offsets()) {
       for (const std::uint64_t offset : offsets[partition]) add_range(offset, offset + 1);
