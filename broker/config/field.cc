@@ -95,6 +95,8 @@ constexpr std::array kQueueOrders{Word<streams::QueueOrder>{"none", streams::Que
                                   Word<streams::QueueOrder>{"topic", streams::QueueOrder::kTopic}};
 constexpr std::array kSinkHttpFormats{Word<SinkHttpFormat>{"ndjson", SinkHttpFormat::kNdjson},
                                       Word<SinkHttpFormat>{"raw", SinkHttpFormat::kRaw}};
+constexpr std::array kSinkIfMissings{Word<SinkIfMissing>{"dead_letter", SinkIfMissing::kDeadLetter},
+                                     Word<SinkIfMissing>{"skip", SinkIfMissing::kSkip}};
 
 constexpr const auto& Words(const ListenerType*) {
   return kListenerTypes;
@@ -149,6 +151,9 @@ constexpr const auto& Words(const streams::QueueOrder*) {
 }
 constexpr const auto& Words(const SinkHttpFormat*) {
   return kSinkHttpFormats;
+}
+constexpr const auto& Words(const SinkIfMissing*) {
+  return kSinkIfMissings;
 }
 
 template <typename T>
@@ -495,7 +500,8 @@ std::string Describe(Form, Range, const std::vector<HostPort>*) {
 std::string Describe(Form, Range, const std::vector<BridgeAddress>*) {
   return "a URL or a list of URLs, for example mqtts://broker.example.org:8883";
 }
-std::string Describe(Form, Range, const SinkMapping*) {
+std::string Describe(Form form, Range, const SinkMapping*) {
+  if (form != Form::kTemplate) return "names with types, for example {celsius: float}";
   return R"(names with templates, for example {device: "{2}"})";
 }
 std::string Describe(Form form, Range range, const Sync* value) {

@@ -15,14 +15,15 @@
 
 namespace tern::config {
 
-using Field = std::variant<bool*, std::uint8_t*, std::uint16_t*, std::uint32_t*, std::uint64_t*,
-                           std::chrono::milliseconds*, std::chrono::seconds*, std::string*,
-                           HostPort*, std::vector<HostPort>*, std::vector<std::string>*,
-                           ListenerType*, AllowAnonymous*, Denied*, TlsVersion*, TlsUserName*,
-                           QueueFull*, SharedStrategy*, Sync*, log::Level*, log::Format*,
-                           std::vector<BridgeAddress>*, BridgeVersion*, BridgeDirection*,
-                           HookOnFailure*, NodeRole*, streams::WhenFull*, streams::QueueStart*,
-                           streams::QueueOrder*, SinkHttpFormat*, SinkMapping*, TlsTenant*>;
+using Field =
+    std::variant<bool*, std::uint8_t*, std::uint16_t*, std::uint32_t*, std::uint64_t*,
+                 std::chrono::milliseconds*, std::chrono::seconds*, std::string*, HostPort*,
+                 std::vector<HostPort>*, std::vector<std::string>*, ListenerType*, AllowAnonymous*,
+                 Denied*, TlsVersion*, TlsUserName*, QueueFull*, SharedStrategy*, Sync*,
+                 log::Level*, log::Format*, std::vector<BridgeAddress>*, BridgeVersion*,
+                 BridgeDirection*, HookOnFailure*, NodeRole*, streams::WhenFull*,
+                 streams::QueueStart*, streams::QueueOrder*, SinkHttpFormat*, SinkMapping*,
+                 TlsTenant*, SinkIfMissing*>;
 
 // What the C++ type alone does not say about a value.
 enum class Form : std::uint8_t {

@@ -12,7 +12,7 @@
 
 namespace tern::config {
 
-// Names with their templates, in the order of the file.
+// Names with their templates or types, in the order of the file.
 using SinkMapping = std::vector<std::pair<std::string, std::string>>;
 
 struct SinkTls {
@@ -29,6 +29,8 @@ struct SinkPostgresql {
   std::string table;
   std::string offsets_table = "ternmq_offsets";
   SinkMapping columns;  // empty: time, topic, client_id and payload
+  SinkMapping types;
+  std::vector<std::string> upsert;
 
   bool operator==(const SinkPostgresql&) const = default;
 };
@@ -58,15 +60,22 @@ struct SinkInfluxdb {
   std::string measurement;
   SinkMapping tags;
   SinkMapping fields;
+  SinkMapping types;
+  std::string time;  // empty: {time}
   SinkTls tls;
 
   bool operator==(const SinkInfluxdb&) const = default;
 };
 
+enum class SinkIfMissing : std::uint8_t { kDeadLetter, kSkip };
+
 struct Sink {
   // What the cluster replicates: name, filter, stream, start, dead letters, and a stream of its
   // own.
   streams::QueueSpec source{.is_sink = true};
+
+  std::vector<std::string> exclude;
+  SinkIfMissing if_missing = SinkIfMissing::kDeadLetter;
 
   std::uint32_t batch_messages = 1000;
   std::uint64_t batch_bytes = 1U << 20U;

@@ -54,12 +54,16 @@ void AddConsumerSeries(admin::Metrics& metrics, const admin::StreamStatus& statu
                      "waiting for their topic.",
                      labels, MakeConstantReader(part->is_blocked));
     metrics.AddCounter("ternmq_consumer_lost_total",
-                       "Messages that a stream deleted before a consumer finished them, since the "
-                       "consumer was created.",
+                       "Messages that a consumer can no longer finish, since it was created.",
                        labels, MakeConstantReader(part->lost));
     metrics.AddCounter("ternmq_dead_letters_total",
                        "Messages that became dead letters, since the consumer was created.", labels,
                        MakeConstantReader(part->dead_letters));
+    if (!queue.is_sink) continue;
+    metrics.AddCounter(
+        "ternmq_consumer_skipped_total",
+        "Messages that a sink left out by exclude or if_missing, since it was created.", labels,
+        MakeConstantReader(part->sink.history.skipped));
   }
 }
 
@@ -87,9 +91,10 @@ void AddSinkStates(admin::Metrics& metrics, const admin::StreamStatus& status,
     const std::string state = admin::ShowSink(status, reports, queue).state();
     metrics.AddGauge(
         "ternmq_sink_up",
-        "0 if a sink is retrying or blocked in a partition that this node leads, otherwise 1.",
+        "0 if a sink is retrying, stopped or blocked in a partition that this node leads, "
+        "otherwise 1.",
         {{"sink", MakeStreamLabel(queue)}},
-        MakeConstantReader(state != "retrying" && state != "blocked"));
+        MakeConstantReader(state != "retrying" && state != "stopped" && state != "blocked"));
   }
 }
 

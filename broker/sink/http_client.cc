@@ -46,7 +46,8 @@ std::string DecodePercents(const std::string& text) {
 }  // namespace
 
 HttpClient::HttpClient(const std::string& url, const config::SinkTls& tls,
-                       std::chrono::milliseconds timeout, const std::atomic<bool>& cancelled)
+                       std::chrono::milliseconds timeout, const std::atomic<bool>& cancelled,
+                       Success success)
     : options_{.owner = "sink",
                .thread_name = "sink-http",
                .url = url,
@@ -54,7 +55,8 @@ HttpClient::HttpClient(const std::string& url, const config::SinkTls& tls,
                .cert = tls.cert,
                .key = tls.key},
       timeout_(timeout),
-      cancelled_(cancelled) {}
+      cancelled_(cancelled),
+      success_(success) {}
 
 Result HttpClient::Open(Headers headers, std::string_view content_type) {
   headers_ = std::move(headers);
@@ -118,8 +120,9 @@ Result HttpClient::Send(auth::HttpPost post) {
 
 Result HttpClient::Interpret(const auth::HttpResponse& response) const {
   const long status = response.status;
-  if (status / 100 == 2) return {};
+  if (status / 100 == 2 && (success_ == Success::kAny2xx || Trim(response.body).empty())) return {};
   std::string error = "HTTP " + std::to_string(status);
+  if (status / 100 == 2) error += " instead of 204; check the path of the URL, and any proxy";
   const std::string detail =
       status / 100 == 3 ? "redirects are not followed" : QuoteBody(response.body);
   if (!detail.empty()) error += ": " + detail;

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,8 +19,11 @@ class HttpClient {
  public:
   using Headers = std::vector<std::string>;  // "Name: value"
 
+  // Which responses acknowledge a request.
+  enum class Success : std::uint8_t { kAny2xx, kNoContent };
+
   HttpClient(const std::string& url, const config::SinkTls& tls, std::chrono::milliseconds timeout,
-             const std::atomic<bool>& cancelled);
+             const std::atomic<bool>& cancelled, Success success = Success::kAny2xx);
 
   // Drops the connection and checks that a new one can be made. `headers` go with every request,
   // and count as secrets. They may replace `content_type`.
@@ -36,6 +40,7 @@ class HttpClient {
   const auth::HttpPoster::Options options_;
   const std::chrono::milliseconds timeout_;
   const std::atomic<bool>& cancelled_;
+  const Success success_;
   Headers headers_;
   std::vector<std::string> secret_words_;
   std::optional<auth::HttpPoster> poster_;

@@ -133,15 +133,15 @@ class HttpTarget final : public Target {
   [[nodiscard]] std::size_t batch_items_max() const override { return is_raw() ? 1 : SIZE_MAX; }
   void ClearBatch() override { body_.clear(); }
 
-  std::optional<std::string> Add(const Item& item) override {
+  std::optional<Refusal> Add(const Item& item) override {
     if (!is_raw()) {
       AppendJsonLine(body_, item);
       return std::nullopt;
     }
     const std::string topic = PercentEncodeTopic(item.message.topic);
     if (topic.size() > kTopicHeaderBytesMax) {
-      return "the header MQTT-Topic would exceed " + std::to_string(kTopicHeaderBytesMax) +
-             " bytes";
+      return Refusal{"the header MQTT-Topic would exceed " + std::to_string(kTopicHeaderBytesMax) +
+                     " bytes"};
     }
     item_headers_ = {"MQTT-Topic: " + topic, "Idempotency-Key: "};
     AppendId(item_headers_.back(), item);
@@ -149,9 +149,7 @@ class HttpTarget final : public Target {
     return std::nullopt;
   }
 
-  Result Write(const Cursor& /*cursor*/, std::uint64_t /*next_offset*/) override {
-    return client_.Post(body_, item_headers_);
-  }
+  Result Write(const CursorMove& /*move*/) override { return client_.Post(body_, item_headers_); }
 
   [[nodiscard]] std::string DescribeBatch() const override {
     if (!is_raw()) return body_;

@@ -1,16 +1,17 @@
 #include "broker/sink/influxdb_lines.h"
 
+#include <absl/time/time.h>
+
 #include <algorithm>
-#include <array>
-#include <charconv>
-#include <cmath>
-#include <utility>
+#include <cstdint>
 
 #include "broker/mqtt/utf8.h"
-#include "storage/base/text_file.h"
 
 namespace tern::sink {
 namespace {
+
+constexpr std::string_view kAllKeys = "*";
+constexpr std::uint64_t kLineTimeUsMax = INT64_MAX / 1000;
 
 template <char... kSpecial>
 void AppendBackslashed(std::string& out, std::string_view text) {
@@ -44,29 +45,50 @@ std::optional<std::string> CheckMeasurement(std::string_view text) {
   return CheckUnquoted(text);
 }
 
-template <typename Number>
-void AppendLineNumber(std::string& out, Number number) {
-  std::array<char, 32> digits{};
-  out.append(digits.data(), std::to_chars(digits.begin(), digits.end(), number).ptr);
+bool IsReservedKey(std::string_view name) {
+  return name == "time" || name.starts_with('_');
 }
 
-bool AppendFloat(std::string& out, std::string_view text) {
-  double number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  if (error != std::errc() || end != text.end() || !std::isfinite(number)) return false;
-  AppendLineNumber(out, number);
-  return true;
+std::optional<std::string> CheckKey(std::string_view name) {
+  if (name.empty() || name.find_first_of("\\\"\t") != std::string::npos) {
+    return "is empty, or contains a backslash, a quote or a tab";
+  }
+  return CheckUnquoted(name);
 }
 
-std::optional<std::string> AppendFieldValue(std::string& out, const Value& value) {
-  if (value.kind == Value::Kind::kBool) {
-    out += value.text;
-  } else if (value.kind == Value::Kind::kNumber) {
-    if (!AppendFloat(out, value.text)) return "is outside the range of a float";
-  } else if (value.kind != Value::Kind::kBytes || !AppendFloat(out, Trim(value.text))) {
-    if (!mqtt::ValidUtf8(value.text)) return "is not UTF-8";
+// `key` is escaped. The field ends with a comma.
+std::optional<Refusal> AppendField(std::string& out, std::string_view key, const Value& value) {
+  using Kind = Value::Kind;
+  // As a string, such a word would make InfluxDB refuse the field's numbers.
+  if (value.is_absent() || (value.kind == Kind::kBytes && IsNoReading(value.text))) return {};
+  const bool may_be_number = value.kind == Kind::kNumber || value.kind == Kind::kBytes;
+  const std::optional<double> number = may_be_number ? ParseFloat(value.text) : std::nullopt;
+  out.append(key) += '=';
+  if (number) {
+    AppendFloat(out, *number);
+  } else if (value.kind == Kind::kNumber) {
+    return Refusal{"the field " + std::string(key) + " is outside the range of a float"};
+  } else if (value.kind == Kind::kBool || value.kind == Kind::kInteger) {
+    out.append(value.text).append(value.kind == Kind::kInteger ? "i" : "");
+  } else if (mqtt::ValidUtf8(value.text)) {
     AppendBackslashed<'"', '\\'>(out += '"', value.text);
     out += '"';
+  } else {
+    return Refusal{"the field " + std::string(key) + " is not UTF-8"};
+  }
+  out += ',';
+  return std::nullopt;
+}
+
+// A time without a zone is UTC.
+std::optional<std::uint64_t> FindPointTimeUs(const Value& value, const Item& item) {
+  if (value.is_absent()) return item.time_us;
+  if (value.kind == Value::Kind::kTime) return value.time_us;
+  const std::string text(value.text);
+  for (const char* format : {"%Y-%m-%d%ET%H:%M:%E*S%Ez", "%Y-%m-%d%ET%H:%M:%E*S"}) {
+    absl::Time time;
+    if (absl::ParseTime(format, text, &time, nullptr) && time >= absl::UnixEpoch())
+      return absl::ToUnixMicros(time);
   }
   return std::nullopt;
 }
@@ -82,49 +104,99 @@ std::optional<std::string> InfluxdbLines::Configure(const config::SinkInfluxdb& 
   }
   tags.emplace_back("topic", "{topic}");
   std::ranges::sort(tags);  // Otherwise InfluxDB sorts them for each line.
-  if (auto problem = AddKeys(tags, tag_keys_)) return "tags." + *problem;
+  if (auto problem = AddKeys(tags, /*are_fields=*/false)) return "tags." + *problem;
   if (settings.fields.empty()) return R"(fields: needs at least one, such as {value: "{payload}"})";
-  if (auto problem = AddKeys(settings.fields, field_keys_)) return "fields." + *problem;
+  types_ = settings.types;
+  if (auto problem = AddKeys(settings.fields, /*are_fields=*/true)) return "fields." + *problem;
+  for (const auto& [name, text] : settings.fields) {
+    if (name != kAllKeys) continue;
+    if (auto problem = templates_.Add(text)) return "fields.*: " + *problem;
+    flattener_.emplace();
+  }
+  if (auto problem = ConfigureTypes(settings)) return "types." + *problem;
+  const std::string_view time = settings.time.empty() ? "{time}" : std::string_view(settings.time);
+  if (auto problem = templates_.Add(time, FindType(types_, "time"))) return "time: " + *problem;
+  return std::nullopt;
+}
+
+std::optional<std::string> InfluxdbLines::ConfigureTypes(const config::SinkInfluxdb& settings) {
+  if (auto problem = CheckTypes(types_)) return problem;
+  for (const auto& [name, text] : types_) {
+    if (name == "time") {
+      if (settings.time.empty()) return "time: needs influxdb.time";
+      if (!IsUnixTime(FindType(types_, name))) return "time: expected unix_s, unix_ms or unix_us";
+    } else if (name == kAllKeys) {
+      return name + ": name a single field";
+    } else if (!flattener_ && !field_names_.contains(name)) {
+      return name + ": influxdb.fields has no such field";
+    }
+  }
   return std::nullopt;
 }
 
 std::optional<std::string> InfluxdbLines::AddKeys(const config::SinkMapping& mapping,
-                                                  std::vector<std::string>& keys) {
+                                                  bool are_fields) {
   for (const auto& [name, text] : mapping) {
-    if (name == "time" || name.starts_with('_')) return name + ": InfluxDB reserves this name";
-    if (name.empty() || name.find_first_of("\\\"\t") != std::string::npos) {
-      return name + ": the name is empty, or contains a backslash, a quote or a tab";
-    }
-    if (auto problem = CheckUnquoted(name)) return name + ": the name " + *problem;
-    if (auto problem = templates_.Add(text)) return name + ": " + *problem;
-    AppendBackslashed<',', '=', ' '>(keys.emplace_back(), name);
+    if (are_fields && name == kAllKeys) continue;
+    if (IsReservedKey(name)) return name + ": InfluxDB reserves this name";
+    if (auto problem = CheckKey(name)) return name + ": the name " + *problem;
+    const ValueType type = are_fields ? FindType(types_, name) : ValueType::kAny;
+    if (auto problem = templates_.Add(text, type)) return name + ": " + *problem;
+    (are_fields ? field_names_ : tag_names_).insert(name);
+    AppendBackslashed<',', '=', ' '>((are_fields ? field_keys_ : tag_keys_).emplace_back(), name);
   }
   return std::nullopt;
 }
 
-std::optional<std::string> InfluxdbLines::Append(std::string& out, const Item& item) {
-  if (auto problem = templates_.Render(item)) return problem;
+std::optional<Refusal> InfluxdbLines::Append(std::string& out, const Item& item) {
+  if (auto refusal = templates_.Render(item)) return refusal;
   auto value = templates_.values().begin();
-  if (auto problem = CheckMeasurement(value->text)) return "the measurement " + *problem;
+  if (auto problem = CheckMeasurement(value->text)) return Refusal{"the measurement " + *problem};
   AppendBackslashed<',', ' '>(out, value->text);
   for (const std::string& key : tag_keys_) {
     if ((++value)->text.empty()) continue;
-    if (auto problem = CheckUnquoted(value->text)) return "the tag " + key + ' ' + *problem;
+    if (auto problem = CheckUnquoted(value->text))
+      return Refusal{"the tag " + key + ' ' + *problem};
     out += ',';
     out += key;
     AppendBackslashed<',', '=', ' '>(out += '=', value->text);
   }
-  char separator = ' ';
+  const std::size_t without_fields = (out += ' ').size();
   for (const std::string& key : field_keys_) {
-    if ((++value)->is_absent()) continue;
-    out += std::exchange(separator, ',');
-    out += key;
-    if (auto problem = AppendFieldValue(out += '=', *value))
-      return "the field " + key + ' ' + *problem;
+    if (auto refusal = AppendField(out, key, *++value)) return refusal;
   }
-  if (separator == ' ') return "no field has a value";
-  AppendLineNumber(out += ' ', item.time_us * 1000);
-  out += '\n';
+  if (flattener_ && !(++value)->is_absent()) {
+    if (auto refusal = AppendObject(out, *value)) return refusal;
+  }
+  if (out.size() == without_fields) return Refusal{"no field has a value", /*lacks_value=*/true};
+  const std::optional<std::uint64_t> time_us = FindPointTimeUs(*++value, item);
+  if (!time_us || *time_us > kLineTimeUsMax) {
+    return Refusal{
+        "the time is not between 1970 and 2262, or neither in RFC 3339 nor of the type in "
+        "types.time",
+        /*lacks_value=*/true};
+  }
+  out.back() = ' ';
+  out.append(std::to_string(*time_us * 1000)) += '\n';
+  return std::nullopt;
+}
+
+std::optional<Refusal> InfluxdbLines::AppendObject(std::string& out, const Value& object) {
+  if (auto refusal = flattener_->Parse(object.text)) return refusal;
+  std::string key;
+  for (const auto& [name, field] : flattener_->fields()) {
+    const bool is_taken = IsReservedKey(name) || tag_names_.contains(name);
+    const std::string full_name = is_taken ? "field_" + name : name;
+    if (field_names_.contains(full_name) || (is_taken && flattener_->fields().contains(full_name)))
+      continue;
+    if (auto problem = CheckKey(full_name)) return Refusal{"the name of a field " + *problem};
+    // Like an optional placeholder, a key of another type is left out.
+    const std::optional<Value> value =
+        Convert({field.kind, field.text}, FindType(types_, full_name), converted_);
+    key.clear();
+    AppendBackslashed<',', '=', ' '>(key, full_name);
+    if (auto refusal = AppendField(out, key, value.value_or(Value()))) return refusal;
+  }
   return std::nullopt;
 }
 

@@ -3,9 +3,12 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "broker/sink/json_flattener.h"
 #include "broker/sink/template.h"
 
 namespace tern::sink {
@@ -16,15 +19,23 @@ class InfluxdbLines {
   std::optional<std::string> Configure(const config::SinkInfluxdb& settings);
 
   // Appends a line, or returns why there is none; `out` may end with a part of it then.
-  std::optional<std::string> Append(std::string& out, const Item& item);
+  std::optional<Refusal> Append(std::string& out, const Item& item);
 
  private:
-  std::optional<std::string> AddKeys(const config::SinkMapping& mapping,
-                                     std::vector<std::string>& keys);
+  std::optional<std::string> AddKeys(const config::SinkMapping& mapping, bool are_fields);
+  std::optional<std::string> ConfigureTypes(const config::SinkInfluxdb& settings);
+  // Each field ends with a comma.
+  std::optional<Refusal> AppendObject(std::string& out, const Value& object);
 
-  Templates templates_;                  // the measurement, the tags, the fields
+  // The measurement, the tags, the fields, the object for `*` if there is one, and the time.
+  Templates templates_;
   std::vector<std::string> tag_keys_;    // escaped
   std::vector<std::string> field_keys_;  // escaped
+  std::set<std::string, std::less<>> tag_names_;
+  std::set<std::string, std::less<>> field_names_;
+  config::SinkMapping types_;
+  std::optional<JsonFlattener> flattener_;
+  std::string converted_;
 };
 
 }  // namespace tern::sink

@@ -28,7 +28,9 @@ std::optional<std::string> ReadTokenFile(const std::string& path, HttpClient::He
 class InfluxdbTarget final : public Target {
  public:
   InfluxdbTarget(const config::Sink& sink, const std::atomic<bool>& cancelled)
-      : settings_(sink.influxdb), client_(settings_.url, settings_.tls, sink.timeout, cancelled) {
+      : settings_(sink.influxdb),
+        client_(settings_.url, settings_.tls, sink.timeout, cancelled,
+                HttpClient::Success::kNoContent) {
     const auto problem = lines_.Configure(settings_);
     TERN_CHECK(!problem, "the settings have been checked");
   }
@@ -52,7 +54,7 @@ class InfluxdbTarget final : public Target {
     line_count_ = 0;
   }
 
-  std::optional<std::string> Add(const Item& item) override {
+  std::optional<Refusal> Add(const Item& item) override {
     const std::size_t size = body_.size();
     auto problem = lines_.Append(body_, item);
     if (problem) {
@@ -63,7 +65,7 @@ class InfluxdbTarget final : public Target {
     return problem;
   }
 
-  Result Write(const Cursor& /*cursor*/, std::uint64_t /*next_offset*/) override {
+  Result Write(const CursorMove& /*move*/) override {
     Result result = client_.Post(body_);
     if (result.kind != Result::Kind::kRejected || line_count_ > 1) return result;
     // A wrong parameter in the URL also gets status 400, but then so does an empty write.

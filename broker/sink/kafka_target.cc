@@ -79,7 +79,7 @@ class KafkaTarget final : public Target {
 
   void ClearBatch() override { batch_.clear(); }
 
-  std::optional<std::string> Add(const Item& item) override {
+  std::optional<Refusal> Add(const Item& item) override {
     if (auto problem = key_template_.Render(item)) return problem;
     Entry entry{item};
     AppendId(entry.id, item);
@@ -90,15 +90,15 @@ class KafkaTarget final : public Target {
       bytes += kKafkaHeaderOverhead + name.size() + value.size();
     });
     if (bytes > record_bytes_max_) {
-      return "the record is too large for Kafka: " + std::to_string(bytes) +
-             " bytes, and message.max.bytes is " + std::to_string(record_bytes_max_);
+      return Refusal{"the record is too large for Kafka: " + std::to_string(bytes) +
+                     " bytes, and message.max.bytes is " + std::to_string(record_bytes_max_)};
     }
     entry.bytes = bytes;
     batch_.push_back(std::move(entry));
     return std::nullopt;
   }
 
-  Result Write(const Cursor& /*cursor*/, std::uint64_t /*next_offset*/) override {
+  Result Write(const CursorMove& /*move*/) override {
     if (producer_ == nullptr) {
       if (Result opened = Open(); !opened.ok()) return opened;
     }

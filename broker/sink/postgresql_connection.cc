@@ -3,6 +3,10 @@
 #include <libpq-fe.h>
 #include <poll.h>
 
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
 #include "broker/mqtt/utf8.h"
 #include "storage/base/text_file.h"
 
@@ -36,6 +40,7 @@ void ReadSqlError(const PGresult* result, SqlReply& reply) {
   };
   reply.sqlstate = get(PG_DIAG_SQLSTATE);
   reply.context = get(PG_DIAG_CONTEXT);
+  reply.routine = get(PG_DIAG_SOURCE_FUNCTION);
   reply.error = get(PG_DIAG_MESSAGE_PRIMARY) + " (SQLSTATE " + reply.sqlstate + ")";
 }
 
@@ -49,21 +54,68 @@ std::vector<std::vector<std::string>> ReadSqlRows(const PGresult* result) {
   return rows;
 }
 
+using SqlOptions = std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)>;
+
+// Null if it is malformed.
+SqlOptions ParseSqlUrl(const std::string& url) {
+  return {PQconninfoParse(url.c_str(), nullptr), PQconninfoFree};
+}
+
+std::string GetSqlOption(const std::string& url, std::string_view keyword) {
+  const SqlOptions options = ParseSqlUrl(url);
+  for (const auto* option = options.get(); option != nullptr && option->keyword != nullptr;
+       ++option) {
+    if (option->keyword == keyword && option->val != nullptr) return option->val;
+  }
+  return {};
+}
+
+// A single item applies to all hosts. Others move to the end, so that the list does not get empty.
+std::string RotateSqlList(std::string list, std::size_t count) {
+  for (std::size_t comma = 0; count > 0 && (comma = list.find(',')) != std::string::npos; --count) {
+    list = list.substr(comma + 1).append(",").append(list, 0, comma);
+  }
+  return list;
+}
+
+// Encloses the text in the first of `doubled`.
+std::string QuoteSql(std::string_view text, std::string_view doubled) {
+  std::string quoted(1, doubled[0]);
+  for (const char character : text) {
+    quoted.append(doubled.find(character) == std::string_view::npos ? 1 : 2, character);
+  }
+  return quoted + doubled[0];
+}
+
 }  // namespace
+
+std::string QuoteSqlText(std::string_view text) {
+  return "E" + QuoteSql(text, "'\\");
+}
+std::string QuoteSqlName(std::string_view name) {
+  return QuoteSql(name, "\"");
+}
+
+std::string QuoteSqlTable(std::string_view name) {
+  const std::size_t dot = name.find('.');
+  if (dot == std::string_view::npos) return QuoteSqlName(name);
+  return QuoteSqlName(name.substr(0, dot)) + "." + QuoteSqlName(name.substr(dot + 1));
+}
 
 void PostgresqlConnection::Closer::operator()(pg_conn* connection) const {
   PQfinish(connection);
 }
 
 std::optional<std::string> PostgresqlConnection::CheckUrl(const std::string& url) {
-  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> options(
-      PQconninfoParse(url.c_str(), nullptr), PQconninfoFree);
+  const SqlOptions options = ParseSqlUrl(url);
   if (!options) {
     return "expected postgresql://USER@HOST:PORT/DATABASE, optionally with parameters of libpq";
   }
   // libpq takes a password with a slash for the port and the database, which its errors quote.
-  const std::size_t at = url.rfind('@');
-  bool has_password = at != std::string::npos && url.find(':', url.find(':') + 1) < at;
+  const std::string_view path = std::string_view(url).substr(0, url.find('?'));
+  const std::size_t at = path.rfind('@');
+  bool has_password = path.find("://") != std::string::npos && at != std::string::npos &&
+                      path.find(':', path.find(':') + 1) < at;
   for (const PQconninfoOption* option = options.get(); option->keyword != nullptr; ++option) {
     has_password |= option->val != nullptr && option->dispchar[0] == '*';
   }
@@ -76,17 +128,55 @@ void PostgresqlConnection::StartTimeout(std::chrono::milliseconds timeout) {
   deadline_ = std::chrono::steady_clock::now() + timeout;
 }
 
+// libpq goes on to the next host when one refuses. It leaves timeouts to a caller that polls.
 SqlReply PostgresqlConnection::Connect(const std::string& url, const std::string& password) {
-  // The URL overrides what precedes it. The TCP timeout leaves time for a second host, and without
-  // any sslpassword an encrypted key would prompt on the terminal.
-  const std::string tcp_timeout = std::to_string(timeout_.count() / 2);
-  const char* const keys[] = {
-      "application_name", "tcp_user_timeout", "keepalives_idle", "sslpassword",
-      "dbname",           "client_encoding",  "password",        nullptr};
-  const char* const values[] = {"ternmq", tcp_timeout.c_str(), "60",   "none", url.c_str(),
-                                "UTF8",   password.c_str(),    nullptr};
+  const std::chrono::milliseconds timeout = timeout_;
+  const auto hosts = 1 + std::max(std::ranges::count(GetSqlOption(url, "host"), ','),
+                                  std::ranges::count(GetSqlOption(url, "hostaddr"), ','));
+  const std::string text = GetSqlOption(url, "connect_timeout");
+  int seconds = 0;
+  std::from_chars(text.data(), text.data() + text.size(), seconds);
+  const std::chrono::milliseconds each =
+      seconds > 0 ? std::min<std::chrono::milliseconds>(std::chrono::seconds(seconds), timeout)
+                  : timeout / hosts;
+  // It leaves time for a name's second address.
+  tcp_timeout_ = timeout / 2;
+  SqlReply reply;
+  for (std::size_t first = 0; std::cmp_less(first, hosts); ++first) {
+    StartTimeout(each);
+    reply = ConnectFrom(url, password, first);
+    if (reply.ok() || std::chrono::steady_clock::now() < deadline_) break;
+  }
+  StartTimeout(timeout);
+  return reply;
+}
+
+SqlReply PostgresqlConnection::ConnectFrom(const std::string& url, const std::string& password,
+                                           std::size_t first_host) {
+  const auto rotate = [&](std::string_view keyword) {
+    return RotateSqlList(GetSqlOption(url, keyword), first_host);
+  };
+  // The URL overrides what precedes it, and libpq ignores empty values. Without any sslpassword, an
+  // encrypted key would prompt on the terminal.
+  const std::vector<std::pair<const char*, std::string>> parameters = {
+      {"application_name", "ternmq"},
+      {"tcp_user_timeout", std::to_string(tcp_timeout_.count())},
+      {"keepalives_idle", "60"},
+      {"sslpassword", "none"},
+      {"dbname", url},
+      {"host", rotate("host")},
+      {"hostaddr", rotate("hostaddr")},
+      {"port", rotate("port")},
+      {"client_encoding", "UTF8"},
+      {"password", password}};
+  std::vector<const char*> keys(parameters.size() + 1);
+  std::vector<const char*> values(parameters.size() + 1);
+  for (std::size_t i = 0; i < parameters.size(); ++i) {
+    keys[i] = parameters[i].first;
+    values[i] = parameters[i].second.c_str();
+  }
   connection_.reset();
-  connection_.reset(PQconnectStartParams(keys, values, 1));
+  connection_.reset(PQconnectStartParams(keys.data(), values.data(), 1));
   PQsetNoticeReceiver(
       connection_.get(), [](void*, const PGresult*) {}, nullptr);
   for (auto state = PGRES_POLLING_WRITING; state != PGRES_POLLING_OK;
@@ -100,7 +190,8 @@ SqlReply PostgresqlConnection::Execute(const std::string& statements) {
   return PQsendQuery(connection_.get(), statements.c_str()) == 1 ? ReadReply() : Fail();
 }
 
-SqlReply PostgresqlConnection::FinishCopy(std::string_view data, const char* abort_reason) {
+SqlReply PostgresqlConnection::FinishCopy(std::string_view data,
+                                          const std::function<void()>& meanwhile) {
   for (std::size_t sent = 0; sent < data.size(); sent += kCopyChunkBytes) {
     const std::string_view chunk = data.substr(sent, kCopyChunkBytes);
     if (!Flush() ||
@@ -108,10 +199,15 @@ SqlReply PostgresqlConnection::FinishCopy(std::string_view data, const char* abo
       return Fail();
     }
   }
+  if (PQputCopyEnd(connection_.get(), nullptr) != 1 || !Flush()) return Fail();
+  meanwhile();
+  return ReadReply();
+}
+
+SqlReply PostgresqlConnection::AbortCopy(const char* reason) {
   constexpr std::string_view kQueryCanceled = "57014";
-  SqlReply reply = PQputCopyEnd(connection_.get(), abort_reason) == 1 ? ReadReply() : Fail();
-  if (abort_reason != nullptr && reply.sqlstate == kQueryCanceled) return {};
-  return reply;
+  const SqlReply reply = PQputCopyEnd(connection_.get(), reason) == 1 ? ReadReply() : Fail();
+  return reply.sqlstate == kQueryCanceled ? SqlReply() : reply;
 }
 
 bool PostgresqlConnection::Await(short events) const {

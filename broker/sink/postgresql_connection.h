@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,10 +20,17 @@ struct SqlReply {
   std::string error = {};  // empty on success
   std::string sqlstate = {};
   std::string context = {};                         // of the error
+  std::string routine = {};                         // in the server's source, which has raised it
   std::vector<std::vector<std::string>> rows = {};  // of the last statement that returns rows
 
   [[nodiscard]] bool ok() const { return error.empty(); }
 };
+
+// As a string constant, and as an identifier.
+[[nodiscard]] std::string QuoteSqlText(std::string_view text);
+[[nodiscard]] std::string QuoteSqlName(std::string_view name);
+// TABLE or SCHEMA.TABLE.
+[[nodiscard]] std::string QuoteSqlTable(std::string_view name);
 
 class PostgresqlConnection {
  public:
@@ -33,18 +41,22 @@ class PostgresqlConnection {
 
   // For all calls until the next one of this.
   void StartTimeout(std::chrono::milliseconds timeout);
+  // Each of the URL's hosts has its `connect_timeout`, or else an equal part of the timeout.
   SqlReply Connect(const std::string& url, const std::string& password);
 
-  // Runs the statements as one transaction. If the last is COPY FROM STDIN and the reply is ok(),
-  // FinishCopy() commits the transaction, or rolls it back if it is given a reason to.
+  // Runs the statements as one transaction. If one is COPY FROM STDIN and the reply is ok(),
+  // FinishCopy() or AbortCopy() ends it.
   SqlReply Execute(const std::string& statements);
-  SqlReply FinishCopy(std::string_view data, const char* abort_reason = nullptr);
+  // Calls `meanwhile` when it no longer needs the data, and the server is busy with it.
+  SqlReply FinishCopy(std::string_view data, const std::function<void()>& meanwhile);
+  SqlReply AbortCopy(const char* reason);
 
  private:
   struct Closer {
     void operator()(pg_conn* connection) const;
   };
 
+  SqlReply ConnectFrom(const std::string& url, const std::string& password, std::size_t first_host);
   [[nodiscard]] bool Await(short events) const;
   [[nodiscard]] bool Flush();
   SqlReply ReadReply();
@@ -53,6 +65,7 @@ class PostgresqlConnection {
 
   const std::atomic<bool>& cancelled_;
   std::chrono::milliseconds timeout_{};
+  std::chrono::milliseconds tcp_timeout_{};
   std::chrono::steady_clock::time_point deadline_;
   std::unique_ptr<pg_conn, Closer> connection_;
 };

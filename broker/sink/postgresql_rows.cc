@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/mqtt/utf8.h"
+#include "storage/base/fields.h"
 
 namespace tern::sink {
 namespace {
@@ -48,54 +49,115 @@ void AppendCopyBytes(std::string& out, std::string_view bytes) {
   }
 }
 
+// PostgreSQL would read its digits as a year, a month and a day.
+bool LooksLikeUnixTime(std::string_view text) {
+  constexpr double kLongestDate = 99'999'999;
+  return ParseFloat(text).value_or(0) > kLongestDate;
+}
+
+std::string_view SuggestSqlType(ValueType type, const Value& sample, std::string_view text) {
+  using Kind = Value::Kind;
+  if (IsUnixTime(type) || text == "{time}") return "timestamptz";
+  if (type == ValueType::kInteger || text == "{qos}") return "bigint";
+  if (type == ValueType::kFloat || sample.kind == Kind::kNumber) return "double precision";
+  if (type == ValueType::kBoolean || sample.kind == Kind::kBool) return "boolean";
+  if (sample.kind == Kind::kBytes && !mqtt::ValidUtf8String(sample.text)) return "bytea";
+  const bool is_object = sample.kind == Kind::kBytes && sample.text.starts_with('{');
+  return is_object || sample.kind == Kind::kJson ? "jsonb" : "text";
+}
+
 }  // namespace
 
-std::optional<std::string> PostgresqlRows::Configure(config::SinkMapping mapping) {
-  if (mapping.empty()) {
-    mapping = {{"time", "{time}"},
-               {"topic", "{topic}"},
-               {"client_id", "{client_id}"},
-               {"payload", "{payload}"}};
+std::optional<std::string> PostgresqlRows::Configure(const config::SinkPostgresql& settings) {
+  const config::SinkMapping defaults = {{"time", "{time}"},
+                                        {"topic", "{topic}"},
+                                        {"client_id", "{client_id}"},
+                                        {"payload", "{payload}"}};
+  if (auto problem = CheckTypes(settings.types)) return "types." + *problem;
+  for (const auto& [name, text] : settings.columns.empty() ? defaults : settings.columns) {
+    columns_.push_back({name, text, FindType(settings.types, name)});
+    if (const auto problem = templates_.Add(text, columns_.back().converted_to))
+      return "columns." + name + ": " + *problem;
   }
-  for (const auto& [name, text] : mapping) {
-    if (const auto problem = templates_.Add(text)) return name + ": " + *problem;
-    columns_.push_back({name});
+  const auto is_column = [this](const std::string& name) {
+    return std::ranges::find(columns_, name, &Column::name) != columns_.end();
+  };
+  for (const auto& [name, text] : settings.types) {
+    if (!is_column(name)) return "types." + name + ": postgresql.columns has no such column";
   }
+  for (const std::string& name : settings.upsert) {
+    if (!is_column(name)) return "upsert: postgresql.columns has no column " + name;
+    if (std::ranges::count(settings.upsert, name) > 1) return "upsert: names " + name + " twice";
+  }
+  is_numbered_ = !settings.upsert.empty();
   return std::nullopt;
 }
 
-std::optional<std::string> PostgresqlRows::Add(const Item& item) {
-  if (auto problem = templates_.Render(item)) return problem;
+void PostgresqlRows::Clear() {
+  data_.clear();
+  count_ = 0;
+  has_retry_ = false;
+}
+
+std::optional<Refusal> PostgresqlRows::Add(const Item& item) {
+  if (auto refusal = templates_.Render(item)) return refusal;
   const std::size_t start = data_.size();
   for (std::size_t i = 0; i < columns_.size(); ++i) {
-    if (!AppendField(columns_[i].type, templates_.values()[i], item)) {
+    if (const char* problem = AppendField(columns_[i].type, templates_.values()[i], item)) {
       data_.resize(start);
-      return "the value for column " + columns_[i].name +
-             " has a NUL byte or is not UTF-8, which only a bytea column can store";
+      return Refusal{"the value for column " + columns_[i].name + problem};
     }
-    data_ += i + 1 < columns_.size() ? '\t' : '\n';
+    data_ += '\t';
   }
+  if (is_numbered_) data_.append(std::to_string(count_++)) += '\t';
+  data_.back() = '\n';
+  has_retry_ = has_retry_ || item.is_retry;
   return std::nullopt;
 }
 
-bool PostgresqlRows::AppendField(Type type, const Value& value, const Item& item) {
+const char* PostgresqlRows::AppendField(Type type, const Value& value, const Item& item) {
   const bool is_time = value.kind == Value::Kind::kTime;
   if (value.is_absent()) {
     data_ += kCopyNull;
   } else if (type == Type::kBytea) {
     AppendCopyBytes(data_, value.text);
+  } else if (is_time && type != Type::kJson) {
+    data_ += type == Type::kNumber ? std::string_view(std::to_string(value.time_us)) : value.text;
   } else if (!mqtt::ValidUtf8String(value.text)) {
-    return false;
-  } else if (type == Type::kNumber && is_time) {
-    data_ += std::to_string(item.time_us);
-  } else if (type == Type::kJson && (is_time || value.kind == Value::Kind::kText)) {
+    return " has a NUL byte or is not UTF-8, which only a bytea column can store";
+  } else if (type == Type::kTime && LooksLikeUnixTime(value.text)) {
+    return " is a number; give it the type unix_s, unix_ms or unix_us in postgresql.types";
+  } else if (type == Type::kJson && NeedsJsonQuotes(value, item)) {
     std::string quoted;
     AppendJsonString(quoted, value.text);
     AppendCopyText(data_, quoted);
   } else {
     AppendCopyText(data_, value.text);
   }
-  return true;
+  return nullptr;
+}
+
+bool PostgresqlRows::NeedsJsonQuotes(const Value& value, const Item& item) {
+  if (value.kind != Value::Kind::kBytes)
+    return value.kind == Value::Kind::kTime || value.kind == Value::Kind::kText;
+  if (templates_.has_json_payload() && value.text.data() == AsText(item.message.payload).data())
+    return false;
+  // PostgreSQL judges what exceeds the parser's limits.
+  JsonVisitor nobody;
+  const std::optional<Refusal> refusal = validator_.Walk(value.text, nobody);
+  return refusal ? refusal->lacks_value : !validator_.was_strict();
+}
+
+std::vector<std::string_view> PostgresqlRows::SuggestTypes(const Item& item) {
+  std::vector<std::string_view> types;
+  for (const Column& column : columns_) {
+    // Alone, so that one missing value does not hide the others.
+    Templates alone;
+    const bool has_value = !alone.Add(column.text, column.converted_to) && !alone.Render(item);
+    types.push_back(
+        SuggestSqlType(column.converted_to, has_value ? alone.values()[0] : Value(), column.text));
+  }
+  return types;
 }
 
 std::string PostgresqlRows::DescribeFirstRow() const {

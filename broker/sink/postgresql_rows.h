@@ -14,30 +14,42 @@ namespace tern::sink {
 
 class PostgresqlRows {
  public:
-  enum class Type : std::uint8_t { kOther, kBytea, kJson, kNumber };
+  enum class Type : std::uint8_t { kOther, kBytea, kJson, kNumber, kTime };
   struct Column {
     std::string name;
+    std::string text = {};  // the template
+    ValueType converted_to = ValueType::kAny;
     Type type = Type::kOther;
   };
 
-  // Once. A problem begins with the column's name.
-  std::optional<std::string> Configure(config::SinkMapping mapping);
+  // Once. A problem begins with the key, such as "columns.device: ...". With `upsert`, each row
+  // ends with its number in the batch.
+  std::optional<std::string> Configure(const config::SinkPostgresql& settings);
   [[nodiscard]] std::vector<Column>& columns() { return columns_; }
+  [[nodiscard]] const std::vector<Column>& columns() const { return columns_; }
 
   // As Target::Add().
-  std::optional<std::string> Add(const Item& item);
-  void Clear() { data_.clear(); }
+  std::optional<Refusal> Add(const Item& item);
+  void Clear();
   [[nodiscard]] const std::string& data() const { return data_; }
+  [[nodiscard]] bool has_retry() const { return has_retry_; }
   // A line for each column.
   [[nodiscard]] std::string DescribeFirstRow() const;
+  // An SQL type for each column, which suits this item.
+  [[nodiscard]] std::vector<std::string_view> SuggestTypes(const Item& item);
 
  private:
-  // False if the value is not text, and has to be.
-  [[nodiscard]] bool AppendField(Type type, const Value& value, const Item& item);
+  // Returns what is wrong with the value.
+  [[nodiscard]] const char* AppendField(Type type, const Value& value, const Item& item);
+  [[nodiscard]] bool NeedsJsonQuotes(const Value& value, const Item& item);
 
   std::vector<Column> columns_;
   Templates templates_;
+  JsonWalker validator_;
   std::string data_;
+  std::uint32_t count_ = 0;
+  bool is_numbered_ = false;
+  bool has_retry_ = false;
 };
 
 }  // namespace tern::sink

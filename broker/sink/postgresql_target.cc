@@ -4,14 +4,16 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <climits>
 
 #include "broker/mqtt/utf8.h"
 #include "broker/sink/postgresql_connection.h"
+#include "broker/sink/postgresql_cursors.h"
 #include "broker/sink/postgresql_rows.h"
 #include "broker/sink/target.h"
 #include "storage/base/check.h"
+#include "storage/base/crc32c.h"
+#include "storage/base/fields.h"
 
 namespace tern::sink {
 namespace {
@@ -19,28 +21,10 @@ namespace {
 constexpr std::string_view kUndefinedTable = "42P01";
 constexpr std::string_view kLockNotAvailable = "55P03";
 constexpr std::chrono::milliseconds kCursorLockWait{500};
-
-// Encloses the text in the first of `doubled`.
-std::string QuoteSql(std::string_view text, std::string_view doubled) {
-  std::string quoted(1, doubled[0]);
-  for (const char character : text) {
-    quoted.append(doubled.find(character) == std::string_view::npos ? 1 : 2, character);
-  }
-  return quoted + doubled[0];
-}
-
-std::string QuoteSqlText(std::string_view text) {
-  return "E" + QuoteSql(text, "'\\");
-}
-std::string QuoteSqlName(std::string_view name) {
-  return QuoteSql(name, "\"");
-}
-
-std::string QuoteSqlTable(std::string_view name) {
-  const std::size_t dot = name.find('.');
-  if (dot == std::string_view::npos) return QuoteSqlName(name);
-  return QuoteSqlName(name.substr(0, dot)) + "." + QuoteSqlName(name.substr(dot + 1));
-}
+// PostgreSQL's own. Any other is defined by a user.
+constexpr std::string_view kSqlstateClasses =
+    "00 01 02 03 08 09 0A 0B 0F 0L 0P 0Z 10 20 21 22 23 24 25 26 27 28 2B 2D 2F 34 38 39 3B 3D 3F "
+    "40 42 44 53 54 55 57 58 72 F0 HV P0 XX";
 
 bool IsSqlTableName(std::string_view name) {
   return !name.empty() && name.front() != '.' && name.back() != '.' &&
@@ -54,6 +38,7 @@ PostgresqlRows::Type ClassifySqlType(std::string_view output) {
   if (output == "byteaout") return Type::kBytea;
   if (output == "json_out" || output == "jsonb_out") return Type::kJson;
   if (output == "int8out" || output == "numeric_out" || output == "float8out") return Type::kNumber;
+  if (output.starts_with("timestamp") || output == "date_out") return Type::kTime;
   return Type::kOther;
 }
 
@@ -68,8 +53,12 @@ bool IsCausedByRow(const SqlReply& reply) {
   const auto is = [&](std::string_view prefix) { return reply.sqlstate.starts_with(prefix); };
   // An exhausted sequence fails every row.
   if (is("2200H")) return false;
-  // Bad data, a constraint, a limit such as an index entry's size, or a trigger's RAISE EXCEPTION.
-  if (is("22") || is("23") || is("54") || is("P0001")) return true;
+  // Bad data, a constraint, a limit such as an index entry's size, or an error of a trigger's own.
+  if (is("21") || is("22") || is("23") || is("44") || is("54") || is("P0")) return true;
+  if (reply.sqlstate.size() == 5 &&
+      kSqlstateClasses.find(reply.sqlstate.substr(0, 2)) == std::string_view::npos) {
+    return true;
+  }
   // Types such as tsvector and those of extensions report bad input with other codes.
   return IsInColumnInput(reply) && (is("42") || is("0A") || is("XX000"));
 }
@@ -79,6 +68,8 @@ Result RetryOnSqlError(const SqlReply& reply) {
 }
 
 Result JudgeCopy(const SqlReply& reply) {
+  // A missing partition has the code of a violated CHECK.
+  if (reply.routine == "ExecFindPartition") return {Result::Kind::kDeferred, reply.error};
   if (!IsCausedByRow(reply)) return RetryOnSqlError(reply);
   return {Result::Kind::kRejected,
           IsInColumnInput(reply) ? reply.error + " in " + reply.context : reply.error};
@@ -89,15 +80,13 @@ class PostgresqlTarget final : public Target {
   PostgresqlTarget(const config::Sink& settings, const std::atomic<bool>& cancelled)
       : settings_(settings.postgresql),
         timeout_(std::min(settings.timeout, std::chrono::milliseconds(INT_MAX))),
-        sink_(QuoteSqlText(Qualify(settings.source).name)),
         table_(QuoteSqlTable(settings_.table)),
-        offsets_(QuoteSqlTable(settings_.offsets_table)),
+        cursors_(settings_.offsets_table, Qualify(settings.source).name),
         connection_(cancelled) {
-    TERN_CHECK(!rows_.Configure(settings_.columns), "the settings have been checked");
-    std::vector<std::string> names;
-    names.reserve(rows_.columns().size());
-    for (const auto& column : rows_.columns()) names.push_back(QuoteSqlName(column.name));
-    copy_ = fmt::format("COPY {} ({}) FROM STDIN", table_, fmt::join(names, ", "));
+    const auto problem = rows_.Configure(settings_);
+    TERN_CHECK(!problem, "the settings have been checked");
+    for (const auto& column : rows_.columns()) names_.push_back(QuoteSqlName(column.name));
+    for (const std::string& name : settings_.upsert) keys_.push_back(QuoteSqlName(name));
   }
 
   Result Open() override {
@@ -112,62 +101,63 @@ class PostgresqlTarget final : public Target {
     return reply.ok() ? ReadColumnTypes() : RetryOnSqlError(reply);
   }
 
+  // COPY checks foreign keys and unique indexes only when it ends properly.
   Result Probe() override {
     connection_.StartTimeout(timeout_);
-    const std::string check = "EXPLAIN " + MakeUpsert({}) + copy_;
+    const std::string copy = "SET CONSTRAINTS ALL IMMEDIATE;" + MakeCopy() + "ROLLBACK";
+    const std::string check = "EXPLAIN " + cursors_.MakeMove({.from = Cursor()}, "1") + copy;
     SqlReply reply = Transact(check);
     if (reply.sqlstate == kUndefinedTable) {
       // This also fails if the sink itself creates the table at the same time.
-      const SqlReply creation = Transact(MakeCreate() + "ROLLBACK");
-      reply = Transact(creation.ok() ? copy_ : check);
+      const SqlReply creation = Transact(cursors_.MakeCreate() + "ROLLBACK");
+      reply = Transact(creation.ok() ? copy : check);
       if (!creation.ok() && reply.sqlstate == kUndefinedTable) return FailToCreate(creation);
     }
     if (!reply.ok()) return RetryOnSqlError(reply);
-    return JudgeCopy(connection_.FinishCopy(rows_.data(), "this was a test of the sink"));
+    return JudgeCopy(connection_.FinishCopy(rows_.data(), [] {}));
+  }
+
+  [[nodiscard]] std::string SuggestTable(const Item& item) override {
+    if (!is_table_missing_) return {};
+    std::vector<std::string> parts;
+    for (const std::string_view type : rows_.SuggestTypes(item)) {
+      parts.push_back(fmt::format("{} {}", names_[parts.size()], type));
+    }
+    if (!keys_.empty()) parts.push_back(fmt::format("PRIMARY KEY ({})", fmt::join(keys_, ", ")));
+    return fmt::format("CREATE TABLE {} ({});", table_, fmt::join(parts, ", "));
   }
 
   [[nodiscard]] bool keeps_cursor() const override { return true; }
 
-  Result LoadCursor(Cursor& cursor) override {
+  Result LoadCursor(const CursorKey& key, std::optional<Cursor>& cursor) override {
     connection_.StartTimeout(timeout_);
-    // The upsert locks the row even if it changes nothing, so it waits for a batch under way.
-    const std::string load = fmt::format(
-        "SET LOCAL lock_timeout = {}; {} SELECT next_offset FROM {} WHERE {} AND generation = {}",
-        std::min(kCursorLockWait, timeout_ / 4).count(), MakeUpsert(cursor), offsets_,
-        MatchRow(cursor), cursor.generation);
+    const std::string load =
+        fmt::format("SET LOCAL lock_timeout = {}; {}",
+                    std::min(kCursorLockWait, timeout_ / 4).count(), cursors_.MakeLoad(key));
     SqlReply reply = Transact(load);
-    if (reply.sqlstate == kUndefinedTable) {
-      // This also fails if another node creates the table at the same time.
-      const SqlReply creation = Transact(MakeCreate());
-      reply = Transact(load);
-      if (!reply.ok() && !creation.ok()) return FailToCreate(creation);
-    } else if (reply.sqlstate == kLockNotAvailable) {
-      reply = Transact(MakeEviction(cursor) + load);
-    }
-    if (!reply.ok())
-      return {Result::Kind::kRetry, "cannot read the position in " + offsets_ + ": " + reply.error};
-    if (reply.rows.empty())
-      return {Result::Kind::kRetry, offsets_ + " has the position of a later seek"};
-    const std::string offset = reply.rows[0].empty() ? "" : reply.rows[0][0];
-    if (std::from_chars(offset.data(), offset.data() + offset.size(), cursor.offset).ec !=
-        std::errc()) {
-      return {Result::Kind::kRetry, offsets_ + " has an invalid next_offset"};
-    }
-    return {};
+    if (reply.sqlstate == kLockNotAvailable) reply = Transact(cursors_.MakeEviction(key) + load);
+    if (reply.sqlstate == kUndefinedTable) reply = {};
+    if (reply.ok() && PostgresqlCursors::Parse(reply, key, cursor)) return {};
+    return {Result::Kind::kRetry, "cannot read the position in " + cursors_.table() + ": " +
+                                      (reply.ok() ? "a number is invalid" : reply.error)};
   }
 
   void ClearBatch() override { rows_.Clear(); }
-  std::optional<std::string> Add(const Item& item) override { return rows_.Add(item); }
+  std::optional<Refusal> Add(const Item& item) override { return rows_.Add(item); }
   [[nodiscard]] std::string DescribeBatch() const override { return rows_.DescribeFirstRow(); }
 
-  Result Write(const Cursor& cursor, std::uint64_t next_offset) override {
+  Result Write(const CursorMove& move) override {
     connection_.StartTimeout(timeout_);
     const bool has_rows = !rows_.data().empty();
-    SqlReply reply = Transact(fmt::format(
-        "{} UPDATE {} SET next_offset = {} WHERE {} AND generation = {} AND next_offset = {}"
-        " RETURNING {}; {}",
-        lock_, offsets_, next_offset, MatchRow(cursor), cursor.generation, cursor.offset,
-        MakeLayoutQuery(), has_rows ? copy_ : ""));
+    const std::string write =
+        lock_ + cursors_.MakeMove(move, MakeLayoutQuery()) + (has_rows ? MakeCopy() : "");
+    SqlReply reply = Transact(write);
+    if (!move.from && reply.sqlstate == kUndefinedTable) {
+      // This also fails if another node creates the table at the same time.
+      const SqlReply creation = Transact(cursors_.MakeCreate());
+      reply = Transact(write);
+      if (!reply.ok() && !creation.ok()) return FailToCreate(creation);
+    }
     if (!reply.ok()) return RetryOnSqlError(reply);
     Result result;
     if (reply.rows.empty()) {
@@ -176,8 +166,8 @@ class PostgresqlTarget final : public Target {
       result = {Result::Kind::kRetry, "the columns of table " + table_ + " have changed"};
     }
     if (!has_rows) return result;
-    if (result.ok()) return JudgeCopy(connection_.FinishCopy(rows_.data()));
-    reply = connection_.FinishCopy({}, result.error.c_str());
+    if (result.ok()) return JudgeCopy(connection_.FinishCopy(rows_.data(), move.meanwhile));
+    reply = connection_.AbortCopy(result.error.c_str());
     return reply.ok() ? result : RetryOnSqlError(reply);
   }
 
@@ -191,10 +181,41 @@ class PostgresqlTarget final : public Target {
         timeout_.count(), statements));
   }
 
+  // COPY cannot update, so an upsert goes through a temporary table. A session that has lost it, as
+  // behind a pooler, creates it again.
+  [[nodiscard]] std::string MakeCopy() const {
+    const std::string names = fmt::format("{}", fmt::join(names_, ", "));
+    if (keys_.empty()) return fmt::format("COPY {} ({}) FROM STDIN;", table_, names);
+    std::vector<std::string> updates;
+    std::string time;
+    for (std::size_t i = 0; i < names_.size(); ++i) {
+      updates.push_back(fmt::format("{0} = excluded.{0}", names_[i]));
+      if (rows_.columns()[i].text == "{time}") time = names_[i];
+    }
+    // A retried dead letter must not replace a later row.
+    const bool goes_by_time = rows_.has_retry() && !time.empty();
+    return fmt::format(
+        "CREATE TEMPORARY TABLE IF NOT EXISTS {batch} ON COMMIT DELETE ROWS"
+        " AS SELECT {names}, 0 AS ternmq_row FROM {table} WITH NO DATA;"
+        "COPY pg_temp.{batch} FROM STDIN;"
+        "INSERT INTO {table} AS stored ({names}) SELECT DISTINCT ON ({keys}) {names}"
+        " FROM pg_temp.{batch} ORDER BY {keys}, {order} ternmq_row DESC"
+        " ON CONFLICT ({keys}) DO UPDATE SET {updates} {condition};",
+        fmt::arg("batch", fmt::format("ternmq_{:x}", Crc32c(AsBytes(table_ + names + layout_)))),
+        fmt::arg("table", table_), fmt::arg("names", names),
+        fmt::arg("keys", fmt::format("{}", fmt::join(keys_, ", "))),
+        fmt::arg("updates", fmt::format("{}", fmt::join(updates, ", "))),
+        fmt::arg("order", goes_by_time ? time + " DESC," : ""),
+        fmt::arg("condition",
+                 goes_by_time ? fmt::format("WHERE (stored.{0} > excluded.{0}) IS NOT TRUE", time)
+                              : ""));
+  }
+
   // Rows are encoded for the types of their columns, so each batch checks that those still hold.
   [[nodiscard]] std::string MakeLayoutQuery() const {
     return fmt::format(
-        "(SELECT string_agg(attname || ':' || atttypid, ',' ORDER BY attnum) FROM pg_attribute"
+        "(SELECT string_agg(concat_ws(':', attname, atttypid, atttypmod), ',' ORDER BY attnum) "
+        "FROM pg_attribute"
         " WHERE attrelid = {}::regclass AND attnum > 0)",
         QuoteSqlText(table_));
   }
@@ -206,6 +227,7 @@ class PostgresqlTarget final : public Target {
         " JOIN pg_type ON pg_type.oid = atttypid"
         " WHERE attrelid = {}::regclass AND attnum > 0",
         MakeLayoutQuery(), QuoteSqlText(table_)));
+    is_table_missing_ = reply.sqlstate == kUndefinedTable;
     if (!reply.ok()) return RetryOnSqlError(reply);
     for (auto& column : rows_.columns()) {
       const auto found = std::ranges::find_if(
@@ -223,49 +245,17 @@ class PostgresqlTarget final : public Target {
 
   [[nodiscard]] Result FailToCreate(const SqlReply& reply) const {
     return {Result::Kind::kRetry,
-            "cannot create the offsets table " + offsets_ + ": " + reply.error};
-  }
-
-  [[nodiscard]] std::string MatchRow(const Cursor& cursor) const {
-    return fmt::format("sink = {} AND stream_id = {} AND partition = {}", sink_,
-                       QuoteSqlText(cursor.stream_id), cursor.partition);
-  }
-
-  [[nodiscard]] std::string MakeCreate() const {
-    return fmt::format(
-        "CREATE TABLE IF NOT EXISTS {} (sink text, stream_id text, partition integer,"
-        " generation bigint NOT NULL, next_offset bigint NOT NULL,"
-        " PRIMARY KEY (sink, stream_id, partition));",
-        offsets_);
-  }
-
-  [[nodiscard]] std::string MakeUpsert(const Cursor& cursor) const {
-    return fmt::format(
-        "INSERT INTO {} AS stored (sink, stream_id, partition, generation, next_offset)"
-        " VALUES ({}, {}, {}, {}, {}) ON CONFLICT (sink, stream_id, partition) DO UPDATE"
-        " SET generation = excluded.generation, next_offset = excluded.next_offset"
-        " WHERE stored.generation < excluded.generation;",
-        offsets_, sink_, QuoteSqlText(cursor.stream_id), cursor.partition, cursor.generation,
-        cursor.offset);
-  }
-
-  // Ends the session of a node that froze during COPY with the row locked. Neither
-  // statement_timeout nor idle_in_transaction_session_timeout ends a COPY that waits for data.
-  [[nodiscard]] std::string MakeEviction(const Cursor& cursor) const {
-    return fmt::format(
-        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
-        " WHERE backend_xid = (SELECT xmax FROM {} WHERE {})"
-        " AND usename = session_user AND state = 'active' AND wait_event_type = 'Client';",
-        offsets_, MatchRow(cursor));
+            "cannot create the offsets table " + cursors_.table() + ": " + reply.error};
   }
 
   const config::SinkPostgresql& settings_;
   const std::chrono::milliseconds timeout_;
   // These three are quoted.
-  const std::string sink_;
   const std::string table_;
-  const std::string offsets_;
-  std::string copy_;
+  std::vector<std::string> names_;
+  std::vector<std::string> keys_;
+  const PostgresqlCursors cursors_;
+  bool is_table_missing_ = false;
   std::string layout_;  // the result of MakeLayoutQuery() at Open()
   std::string lock_;    // takes the lock of COPY before that check, where the user may
   PostgresqlRows rows_;
@@ -285,8 +275,7 @@ std::optional<std::string> CheckPostgresqlSettings(const config::SinkPostgresql&
   const std::string expected = "expected TABLE or SCHEMA.TABLE, without placeholders";
   if (!IsSqlTableName(settings.table)) return "postgresql.table: " + expected;
   if (!IsSqlTableName(settings.offsets_table)) return "postgresql.offsets_table: " + expected;
-  if (const auto problem = PostgresqlRows().Configure(settings.columns))
-    return "postgresql.columns." + *problem;
+  if (const auto problem = PostgresqlRows().Configure(settings)) return "postgresql." + *problem;
   if (std::string password; !settings.password_file.empty()) {
     if (const auto problem = ReadSecretFile(settings.password_file, password))
       return "postgresql.password_file: " + *problem;

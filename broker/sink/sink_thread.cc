@@ -15,6 +15,11 @@ std::int64_t ReadSteadyClockUs() {
   return std::chrono::steady_clock::now().time_since_epoch() / std::chrono::microseconds(1);
 }
 
+std::uint64_t ReadSystemClockUs() {
+  return static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
+                                    std::chrono::microseconds(1));
+}
+
 }  // namespace
 
 SinkThread::SinkThread(config::Sink settings, std::function<void(streams::Call&&)> call,
@@ -60,7 +65,8 @@ void SinkThread::Post(Task task, bool cancels) {
 void SinkThread::Run(std::function<void(streams::Call&&)> call, std::uint64_t first_call_id) {
   ::pthread_setname_np(::pthread_self(), "sink");
   const std::unique_ptr<Target> target = MakeTarget(settings_, shared_.cancelled);
-  Writer writer({settings_, *target, shared_, std::move(call), &ReadSteadyClockUs, first_call_id});
+  Writer writer({settings_, *target, shared_, std::move(call), &ReadSteadyClockUs,
+                 &ReadSystemClockUs, first_call_id});
   const auto show_states = [this, &writer] {
     std::vector<PartitionState> states = writer.ListStates();
     const std::lock_guard lock(mutex_);

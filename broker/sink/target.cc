@@ -1,5 +1,8 @@
 #include "broker/sink/target.h"
 
+#include <algorithm>
+
+#include "broker/mqtt/topic.h"
 #include "broker/tenancy/names.h"
 
 namespace tern::sink {
@@ -13,6 +16,12 @@ Item LocalizeItem(const config::Sink& settings, Item item) {
   item.client_id = publisher.local;
   if (publisher.tenant != settings.source.tenant) item.client_id = item.user = "";
   return item;
+}
+
+bool IsExcluded(const config::Sink& settings, const Item& item) {
+  return std::ranges::any_of(settings.exclude, [&item](const std::string& filter) {
+    return mqtt::Matches(filter, item.message.topic);
+  });
 }
 
 std::string_view NameTarget(const config::Sink& settings) {
@@ -31,6 +40,10 @@ std::unique_ptr<Target> MakeTarget(const config::Sink& settings,
 }
 
 std::optional<std::string> CheckTargetSettings(const config::Sink& settings) {
+  for (const std::string& filter : settings.exclude) {
+    if (const char* rule = mqtt::TopicFilterRule(filter))
+      return "exclude: \"" + filter + "\" is not a topic filter: " + rule;
+  }
   const std::string_view name = NameTarget(settings);
   if (name == "postgresql") return CheckPostgresqlSettings(settings.postgresql);
   if (name == "http") return CheckHttpSettings(settings.http);

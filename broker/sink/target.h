@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +15,8 @@
 
 #include "broker/config/sink_settings.h"
 #include "broker/mqtt/message.h"
+#include "broker/sink/position.h"
+#include "broker/sink/value.h"
 
 namespace tern::sink {
 
@@ -28,17 +31,25 @@ struct Item {
   std::uint32_t partition = 0;
   std::uint64_t offset = 0;
   std::string_view tenant = {};  // of the topic
+  bool is_retry = false;         // of a dead letter, and so older than the items before it
 };
 
 // Sets `item.tenant`. A tenant's sink gets local names, and no publisher from outside the tenant.
 [[nodiscard]] Item LocalizeItem(const config::Sink& settings, Item item);
 
-// How far a target has a partition.
-struct Cursor {
-  std::string stream_id = {};
+// Names a cursor among those of a sink.
+struct CursorKey {
+  std::string_view stream_id = {};
   std::uint32_t partition = 0;
-  std::uint64_t generation = 0;  // rises with each seek, and when a sink is defined again
-  std::uint64_t offset = 0;      // of the next record
+};
+
+// What a target that keeps a cursor does together with a batch.
+struct CursorMove {
+  CursorKey key = {};
+  std::optional<Cursor> from = {};  // what the target must have now
+  Cursor to = {};
+  // It may call this once it no longer needs the batch, to have the next one encoded.
+  std::function<void()> meanwhile = [] {};
 };
 
 struct Result {
@@ -46,6 +57,7 @@ struct Result {
     kOk,
     kRetry,     // The batch may have been written or not. Open() comes next.
     kRejected,  // The target will never take at least one record of the batch.
+    kDeferred,  // It has no place for at least one record now, as if a partition is missing.
     kMoved,     // The target's cursor is another one, and nothing was written.
   };
 
@@ -62,24 +74,34 @@ class Target {
 
   // Drops any earlier connection, reads the secrets and connects. Changes nothing in the target.
   virtual Result Open() = 0;
-  // After Open(), for `ternctl sink test`: checks what it can of the target and of the batch, and
-  // leaves nothing written.
+  // After Open(): checks what it can of the target and of the batch, and leaves nothing written. A
+  // target that defers records must try them.
   virtual Result Probe() { return {}; }
+  // If Open() has missed a table: a statement that creates one for such items.
+  [[nodiscard]] virtual std::string SuggestTable(const Item& /*item*/) { return {}; }
 
   // Whether it stores the cursor together with each batch.
   [[nodiscard]] virtual bool keeps_cursor() const { return false; }
-  // If so: reads the offset. Stores `cursor` first if it has none, or one of an older generation.
-  virtual Result LoadCursor(Cursor& /*cursor*/) { return {}; }
+  // If so: reads it, after any batch that is under way.
+  virtual Result LoadCursor(const CursorKey& /*key*/, std::optional<Cursor>& /*cursor*/) {
+    return {};
+  }
 
   [[nodiscard]] virtual std::size_t batch_items_max() const { return SIZE_MAX; }
   virtual void ClearBatch() = 0;
   // After Open(). Returns why the item can never be written; the batch is unchanged then.
-  virtual std::optional<std::string> Add(const Item& item) = 0;
+  virtual std::optional<Refusal> Add(const Item& item) = 0;
   // Writes the batch, and moves the cursor. Only a target that keeps one gets empty batches.
-  virtual Result Write(const Cursor& cursor, std::uint64_t next_offset) = 0;
+  virtual Result Write(const CursorMove& move) = 0;
   // A batch of one item as a person wants to read it, in UTF-8.
   [[nodiscard]] virtual std::string DescribeBatch() const = 0;
 };
+
+// Whether `exclude` matches the item, which is localized.
+[[nodiscard]] bool IsExcluded(const config::Sink& settings, const Item& item);
+[[nodiscard]] inline bool IsSkipped(const config::Sink& settings, const Refusal& refusal) {
+  return refusal.lacks_value && settings.if_missing == config::SinkIfMissing::kSkip;
+}
 
 // None of them blocks. Both arguments outlive the target, and the settings have been checked.
 std::unique_ptr<Target> MakePostgresqlTarget(const config::Sink& settings,

@@ -1,7 +1,6 @@
 #include "broker/sink/template.h"
 
 #include <charconv>
-#include <chrono>
 #include <utility>
 
 #include "storage/base/fields.h"
@@ -33,7 +32,8 @@ Value FindUserProperty(const Item& item, std::string_view name) {
 
 }  // namespace
 
-std::optional<std::string> Templates::Add(std::string_view text) {
+std::optional<std::string> Templates::Add(std::string_view text, ValueType type) {
+  const std::string_view whole = text;
   std::vector<Part> parts;
   while (!text.empty()) {
     const bool is_escape = text.starts_with("{{") || text.starts_with("}}");
@@ -56,7 +56,7 @@ std::optional<std::string> Templates::Add(std::string_view text) {
     parts.push_back(std::move(*part));
     text.remove_prefix(end + 1);
   }
-  templates_.push_back({std::move(parts), {}});
+  templates_.push_back({std::move(parts), type, std::string(whole)});
   return std::nullopt;
 }
 
@@ -84,23 +84,28 @@ std::optional<Templates::Part> Templates::ParsePlaceholder(std::string_view name
   return make(Source::kLevel, level);
 }
 
-std::optional<std::string> Templates::Render(const Item& item) {
+std::optional<Refusal> Templates::Render(const Item& item) {
   if (!picker_.empty()) {
     if (auto problem = picker_.Parse(AsText(item.message.payload))) return problem;
   }
   values_.clear();
-  for (auto& [parts, buffer] : templates_) {
+  for (auto& [parts, type, text, buffer, converted] : templates_) {
     Value whole{Value::Kind::kText, ""};
     buffer.clear();
     for (Part& part : parts) {
       const Value value = Evaluate(part, item);
       if (value.kind == Value::Kind::kMissing && !part.is_optional) {
-        return "{" + part.text + "} has no value";
+        return Refusal{"{" + part.text + "} has no value", /*lacks_value=*/true};
       }
       if (parts.size() == 1 || value.kind == Value::Kind::kBytes) whole = value;
       if (parts.size() > 1) whole.text = buffer += value.text;
     }
-    values_.push_back(whole);
+    const std::optional<Value> typed = Convert(whole, type, converted);
+    if (!typed && !(parts.size() == 1 && parts[0].is_optional)) {
+      return Refusal{text + " does not have the type " + std::string(NameType(type)),
+                     /*lacks_value=*/true};
+    }
+    values_.push_back(typed.value_or(Value()));
   }
   return std::nullopt;
 }
@@ -121,7 +126,7 @@ Value Templates::Evaluate(Part& part, const Item& item) const {
       return picker_.Get(part.index);
     case Source::kTime:
       AppendRfc3339(part.buffer, item.time_us);
-      return {Kind::kTime, part.buffer};
+      return {Kind::kTime, part.buffer, item.time_us};
     case Source::kClientId:
       return {Kind::kText, item.client_id};
     case Source::kUser:
@@ -140,28 +145,6 @@ Value Templates::Evaluate(Part& part, const Item& item) const {
       return {Kind::kText, part.buffer};
   }
   return {};
-}
-
-void AppendRfc3339(std::string& out, std::uint64_t time_us) {
-  char text[sizeof "2027-01-01T12:00:00.000001Z" - 1];
-  char* field = text;
-  const auto put = [&](std::uint64_t number, int digits, char separator) {
-    for (int i = digits - 1; i >= 0; --i, number /= 10)
-      field[i] = static_cast<char>('0' + number % 10);
-    field[digits] = separator;
-    field += digits + 1;
-  };
-  const std::uint64_t seconds = time_us / 1'000'000;
-  const std::chrono::year_month_day date{
-      std::chrono::sys_days(std::chrono::days(seconds / 86'400))};
-  put(static_cast<int>(date.year()), 4, '-');
-  put(static_cast<unsigned>(date.month()), 2, '-');
-  put(static_cast<unsigned>(date.day()), 2, 'T');
-  put(seconds / 3600 % 24, 2, ':');
-  put(seconds / 60 % 60, 2, ':');
-  put(seconds % 60, 2, '.');
-  put(time_us % 1'000'000, 6, 'Z');
-  out.append(text, sizeof text);
 }
 
 void AppendId(std::string& out, const Item& item) {

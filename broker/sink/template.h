@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/sink/conversion.h"
 #include "broker/sink/json_picker.h"
 #include "broker/sink/target.h"
 #include "broker/sink/value.h"
@@ -18,11 +19,13 @@ namespace tern::sink {
 class Templates {
  public:
   // Appends a template, or returns what is wrong with it.
-  std::optional<std::string> Add(std::string_view text);
+  std::optional<std::string> Add(std::string_view text, ValueType type = ValueType::kAny);
 
-  // Sets values(), or returns why the item is a dead letter: a placeholder without `?` has no
-  // value, or the payload is not the JSON that one needs.
-  std::optional<std::string> Render(const Item& item);
+  // Sets values(). It refuses an item if a placeholder without `?` has no value or one of another
+  // type, or if the payload is not the JSON that a placeholder needs.
+  std::optional<Refusal> Render(const Item& item);
+  // Render() has found that the payload is JSON.
+  [[nodiscard]] bool has_json_payload() const { return !picker_.empty() && picker_.was_strict(); }
 
   // One for each template, valid as long as the item and until the next call. A lone placeholder
   // keeps its kind. Anything else is kText, or kBytes if it contains {payload}; what is missing or
@@ -54,7 +57,10 @@ class Templates {
   };
   struct Template {
     std::vector<Part> parts;
-    std::string buffer;
+    ValueType type = ValueType::kAny;
+    std::string text = {};
+    std::string buffer = {};
+    std::string converted = {};
   };
 
   std::optional<Part> ParsePlaceholder(std::string_view name);
@@ -65,8 +71,6 @@ class Templates {
   JsonPicker picker_;
 };
 
-// As in "2027-01-01T12:00:00.000001Z".
-void AppendRfc3339(std::string& out, std::uint64_t time_us);
 // The value of {id}.
 void AppendId(std::string& out, const Item& item);
 

@@ -1,6 +1,30 @@
 #include "broker/sink/value.h"
 
+#include <chrono>
+
 namespace tern::sink {
+
+void AppendRfc3339(std::string& out, std::uint64_t time_us) {
+  char text[sizeof "2027-01-01T12:00:00.000001Z" - 1];
+  char* field = text;
+  const auto put = [&](std::uint64_t number, int digits, char separator) {
+    for (int i = digits - 1; i >= 0; --i, number /= 10)
+      field[i] = static_cast<char>('0' + number % 10);
+    field[digits] = separator;
+    field += digits + 1;
+  };
+  const std::uint64_t seconds = time_us / 1'000'000;
+  const std::chrono::year_month_day date{
+      std::chrono::sys_days(std::chrono::days(seconds / 86'400))};
+  put(static_cast<int>(date.year()), 4, '-');
+  put(static_cast<unsigned>(date.month()), 2, '-');
+  put(static_cast<unsigned>(date.day()), 2, 'T');
+  put(seconds / 3600 % 24, 2, ':');
+  put(seconds / 60 % 60, 2, ':');
+  put(seconds % 60, 2, '.');
+  put(time_us % 1'000'000, 6, 'Z');
+  out.append(text, sizeof text);
+}
 
 void AppendJsonString(std::string& out, std::string_view text) {
   out += '"';

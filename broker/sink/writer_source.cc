@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::size_t kSinkPartBytesMin = 4096;
 constexpr std::uint32_t kSinkPageBytes = 512U << 10U;
+constexpr std::uint32_t kNewestRecords = 16;
 
 // Otherwise the records of the old stream or filter would go to the new target.
 bool IsInEffect(const streams::Catalog& catalog, const streams::Queue& definition,
@@ -32,6 +33,7 @@ void Writer::Assign(const streams::Catalog& catalog, const std::vector<bool>& le
     const auto each = next++;
     if (is_same && leads(each->second.shard)) continue;
     CancelAll(each->second);
+    batch_ = {};
     partitions_.erase(each);
   }
   if (definition == nullptr) return;
@@ -62,42 +64,54 @@ void Writer::Cancel(const Partition& partition, std::uint64_t& id) {
 }
 
 void Writer::CancelAll(Partition& partition) {
-  for (std::uint64_t* const id : {&partition.follow_call, &partition.read_call,
-                                  &partition.bury_call, &partition.advance_call}) {
+  for (std::uint64_t* const id :
+       {&partition.follow_call, &partition.phase_call, &partition.read_call, &partition.bury_call,
+        &partition.advance_call, &partition.end_call, &partition.newest_call}) {
     Cancel(partition, *id);
   }
 }
 
 void Writer::MakeCalls(Partition& partition) {
-  const streams::PartitionKey key{definition_.id, partition.state.partition};
-  const std::uint32_t generation = partition.position.generation;
   if (partition.follow_call == 0) {
-    Call(partition, partition.follow_call, streams::call::FollowSink{key, generation});
+    const bool is_following = partition.phase == Phase::kFollowing;
+    Call(partition, partition.follow_call,
+         streams::call::FollowSink{MakeKey(partition),
+                                   is_following ? 0 : partition.facts.status.sink.generation});
   }
-  if (partition.advance_call == 0 && partition.logged_offset != partition.target_offset) {
-    partition.logged_offset = partition.target_offset;
-    Call(partition, partition.advance_call,
-         streams::call::AdvanceSink{key, generation, partition.logged_offset,
-                                    std::exchange(partition.unlogged_records, 0)});
+  if (partition.advance_call == 0) LogProgress(partition);
+  if (partition.phase_call == 0) MakePhaseCall(partition);
+  if (partition.is_attached && partition.revoked_stream == 0 && partition.read_call == 0 &&
+      !IsBufferFull(partition)) {
+    ReadPage(partition);
   }
-  if (partition.read_call != 0 || generation == 0 || IsBufferFull(partition)) return;
-  if (partition.is_rewinding) return;
-  if (!partition.rewound_us) {
-    return Call(partition, partition.read_call,
-                streams::call::Read{.key = {definition_.stream, key.partition},
-                                    .from = {partition.position.rewound_offset},
-                                    .records_max = 0});
+}
+
+// The shard logs a writer's calls in their order, so nobody needs to wait for this one.
+void Writer::LogProgress(Partition& partition) {
+  if (!partition.is_attached || !std::exchange(partition.has_unlogged, false)) return;
+  const PositionFacts& facts = partition.facts;
+  const streams::call::AdvanceSink counts = std::exchange(partition.unlogged, {});
+  streams::call::AdvanceSink advance{MakeKey(partition), facts.status.sink.generation,
+                                     partition.done.offset, counts.written};
+  if (facts.has_format_13) {
+    advance.skipped = counts.skipped;
+    advance.cursor = facts.cursor.value_or(Cursor()).mark();
+    advance.has_revoked = counts.has_revoked;
   }
+  Call(partition, partition.advance_call, advance);
+}
+
+void Writer::ReadPage(Partition& partition) {
   if (partition.next_bytes != 0 && !HasRoomForLargeRecord(partition)) return;
   const auto part = static_cast<std::uint32_t>(GetPartBytes());
   // Without the filter, because the position has to pass the other records too.
   Call(partition, partition.read_call,
-       streams::call::Read{.key = {definition_.stream, key.partition},
-                           .from = {partition.read_offset},
+       streams::call::Read{.key = {definition_.stream, partition.state.partition},
+                           .from = {partition.read.offset},
                            .bytes_max = std::min(kSinkPageBytes, part),
                            .waits = true,
                            .includes_hidden = true,
-                           .record_bytes_max = partition.has_format_13
+                           .record_bytes_max = partition.facts.has_format_13
                                                    ? std::max(part, partition.next_bytes)
                                                    : UINT32_MAX});
 }
@@ -110,7 +124,10 @@ std::size_t Writer::GetPartBytes() const {
 // Records that exceed a part share a second buffer, and one of them always fits.
 bool Writer::HasRoomForLargeRecord(const Partition& partition) const {
   std::size_t bytes = 0;
+  bool has_spared = false;
   for (const auto& [number, each] : partitions_) {
+    // One stuck partition must not hold up the others. While several fail, so does the target.
+    if (each.failures != 0 && partition.failures == 0 && !std::exchange(has_spared, true)) continue;
     bytes += each.pending_bytes - std::min(each.pending_bytes, 2 * GetPartBytes());
     if (each.read_call != 0) bytes += each.next_bytes;
   }
@@ -129,60 +146,55 @@ void Writer::TakeReply(const std::shared_ptr<const streams::Reply>& reply) {
   };
   for (auto& [number, partition] : partitions_) {
     if (answers(partition.read_call)) return TakePage(partition, *reply);
-    if (answers(partition.bury_call)) return;
-    if (answers(partition.advance_call) && partition.is_rewinding &&
-        partition.logged_offset == partition.target_offset && !reply->queues.empty() &&
-        reply->queues[0].sink.generation == partition.position.generation) {
-      partition.position = reply->queues[0].sink;
-      partition.is_rewinding = false;
-      partition.rewound_us.reset();
-    }
-    if (!answers(partition.follow_call)) continue;
-    CancelAll(partition);
-    const streams::QueueStatus& status = reply->queues.at(0);
-    partition = {partition.state, partition.shard, status.sink};
-    partition.logged_offset = status.next_offset;
-    partition.cursor_max = status.next_offset + status.lag;
-    return ReadFrom(partition, status.next_offset);
+    if (answers(partition.follow_call)) return Follow(partition, reply->queues.at(0));
+    if (answers(partition.phase_call)) return TakePhaseReply(partition, *reply);
+    if (answers(partition.bury_call)) return static_cast<void>(TakeStatus(partition, *reply));
+    if (answers(partition.advance_call)) return;
+    if (answers(partition.newest_call)) partition.newest = reply->records;
+    if (!answers(partition.end_call)) continue;
+    const std::uint64_t end = reply->next.offset;
+    Call(partition, partition.newest_call,
+         streams::call::Read{.key = {definition_.stream, number},
+                             .from = {end - std::min<std::uint64_t>(end, kNewestRecords)},
+                             .records_max = kNewestRecords,
+                             .includes_hidden = true});
   }
 }
 
+bool Writer::IsForSink(const streams::Record& record) const {
+  return (record.only_for == 0 || record.only_for == definition_.id) &&
+         (definition_.filter.empty() || mqtt::Matches(definition_.filter, record.message.topic));
+}
+
 void Writer::TakePage(Partition& partition, const streams::Reply& reply) {
-  partition.has_format_13 = reply.age_clock_ms != 0;
+  // The shard learns of the cursor as soon as the cluster is upgraded.
+  if (reply.age_clock_ms != 0 && !std::exchange(partition.facts.has_format_13, true))
+    partition.has_unlogged = true;
   partition.next_bytes = reply.next_bytes;
-  if (!partition.rewound_us) {
-    partition.rewound_us = reply.next.time_us;
-    return;
-  }
   const std::size_t count = partition.pending.size();
   const std::int64_t read_ms = now_ms();
+  const std::uint64_t retried_us = partition.facts.cursor.value_or(Cursor()).retried_us;
   streams::Record record;
   for (auto rest = reply.records.bytes(); streams::TakeRecord(rest, record);) {
     const std::uint64_t offset = record.position.offset;
-    // A retried dead letter is left out if its original has been read again.
-    const bool is_second_copy =
-        offset < partition.position.rewound_end && record.original_time_us >= *partition.rewound_us;
-    const bool is_for_sink =
-        record.only_for == 0 || (record.only_for == definition_.id && !is_second_copy);
-    if (is_for_sink && offset >= partition.position.buried_offset &&
-        (definition_.filter.empty() || mqtt::Matches(definition_.filter, record.message.topic))) {
+    if (!IsForSink(record) || offset < partition.facts.status.sink.buried_offset) continue;
+    if (offset >= partition.done.offset) {
+      if (record.only_for != 0 && record.position.time_us < retried_us) continue;
       partition.pending.push_back({record, read_ms});
+    } else {
+      ++partition.unlogged.written;
+      partition.has_unlogged = true;
     }
   }
-  partition.read_offset = reply.next.offset;
+  partition.read = reply.next;
   if (partition.pending.size() == count) return;
   partition.pending.back().page = reply.records;
   partition.pending_bytes += reply.records.size();
 }
 
-void Writer::ReadFrom(Partition& partition, std::uint64_t offset) {
-  Cancel(partition, partition.read_call);
-  PopRecords(partition, partition.pending.size());
-  partition.target_offset = partition.read_offset = offset;
-}
-
 void Writer::PopRecords(Partition& partition, std::size_t count) {
-  partition.suspects -= std::min(partition.suspects, count);
+  partition.search.RecordPassed(count);
+  partition.is_skipping = partition.is_skipping && partition.search.is_active();
   for (; count > 0; --count) {
     partition.pending_bytes -= partition.pending.front().page.size();
     partition.pending.pop_front();

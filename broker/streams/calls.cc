@@ -29,15 +29,19 @@ auto ListFields(Is<AdvanceSink> auto& v) {
 }
 auto ListFields(Is<BuryForSink> auto& v) { return std::tie(v.key, v.generation, v.records); }
 auto ListFields(Is<ListReaders> auto& v) { return std::tie(v.stream, v.from_session); }
+auto ListFields(Is<RevokeCopies> auto& v) {
+  return std::tie(v.key, v.generation, v.start, v.stream, v.from_offset);
+}
 
 // The fields that format 13 has added.
 template <typename Body>
-  requires(!Is<Body, Read> && !Is<Body, Retry>)
+  requires(!Is<Body, Read> && !Is<Body, Retry> && !Is<Body, AdvanceSink>)
 auto ListExtension(Body& /*v*/) { return std::tie(); }
 auto ListExtension(Is<Read> auto& v) { return std::tie(v.is_by_time, v.record_bytes_max); }
 auto ListExtension(Is<Retry> auto& v) {
   return std::tie(v.from_offset, v.filter, v.reason, v.deletes);
 }
+auto ListExtension(Is<AdvanceSink> auto& v) { return std::tie(v.skipped, v.cursor, v.has_revoked); }
 
 }  // namespace call
 
@@ -59,6 +63,8 @@ namespace {
 
 // In a call's kind, and in a reply's wakeup flag: the fields of format 13 follow the others.
 constexpr unsigned kExtensionBit = 0x80;
+// In a reply's wakeup flag: each queue's SinkHistory follows.
+constexpr unsigned kSinkHistoryBit = 0x40;
 
 void PutExtension(FieldWriter& out, const auto& value) {
   std::apply([&out](const auto&... fields) { PutFields(out, fields...); }, ListExtension(value));
@@ -111,10 +117,16 @@ Call ReadCall(FieldReader& in) {
 
 void WriteReply(FieldWriter& out, const Reply& reply) {
   const bool is_extended = reply.age_clock_ms != 0;
-  const unsigned flags = (reply.is_wakeup ? 1U : 0U) | (is_extended ? kExtensionBit : 0U);
+  const bool has_history = std::ranges::any_of(
+      reply.queues, [](const QueueStatus& queue) { return queue.sink.has_history(); });
+  const unsigned flags = (reply.is_wakeup ? 1U : 0U) | (is_extended ? kExtensionBit : 0U) |
+                         (has_history ? kSinkHistoryBit : 0U);
   PutFields(out, reply.id, reply.records, reply.message_ms, reply.next, reply.has_more,
             static_cast<std::uint8_t>(flags), reply.count, reply.jobs, reply.flagged,
             reply.partitions, reply.queues);
+  for (const QueueStatus& queue : reply.queues) {
+    if (has_history) PutField(out, queue.sink.history);
+  }
   if (!is_extended) return;
   PutFields(out, reply.age_clock_ms, reply.next_bytes, reply.expired, reply.readers);
   for (const PartitionStatus& partition : reply.partitions) PutExtension(out, partition);
@@ -126,7 +138,11 @@ Reply ReadReply(FieldReader& in) {
   GetFields(in, reply.id, reply.records, reply.message_ms, reply.next, reply.has_more, flags,
             reply.count, reply.jobs, reply.flagged, reply.partitions, reply.queues);
   reply.is_wakeup = (flags & 1U) != 0;
-  in.Demand((flags & ~kExtensionBit) <= 1);
+  in.Demand((flags & ~(kExtensionBit | kSinkHistoryBit)) <= 1);
+  if ((flags & kSinkHistoryBit) != 0) {
+    for (QueueStatus& queue : reply.queues) GetField(in, queue.sink.history);
+    in.Demand(std::ranges::any_of(reply.queues, &SinkPosition::has_history, &QueueStatus::sink));
+  }
   if ((flags & kExtensionBit) == 0) return reply;
   GetFields(in, reply.age_clock_ms, reply.next_bytes, reply.expired, reply.readers);
   in.Demand(reply.age_clock_ms != 0);

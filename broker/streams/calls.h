@@ -41,6 +41,19 @@ enum class Outcome : std::uint8_t {
   kLast = kDenied,
 };
 
+// The part of a target's cursor that the shard remembers.
+struct SinkMark {
+  std::uint64_t generation = 0;  // see QualifyGeneration(); 0: there is none
+  std::uint64_t offset = 0;
+
+  auto operator<=>(const SinkMark&) const = default;  // NOLINT(modernize-use-nullptr)
+};
+
+// It also rises when a sink is deleted and defined again.
+[[nodiscard]] constexpr std::uint64_t QualifyGeneration(Id sink, std::uint32_t generation) {
+  return sink << 32U | generation;
+}
+
 namespace call {
 
 // Reply: `records`, `message_ms`, `age_clock_ms`, `next` and `has_more`, and as `count` the records
@@ -148,21 +161,48 @@ struct FollowSink {
   std::uint32_t generation = 0;
 };
 
-// Logs how far a sink's target has the partition, which may be less than before. Reply: the sink as
-// the only one of `queues`, if it is logged. This and the next call do nothing in another
-// generation.
+// Logs how far a sink's target has the partition, which at format 12 may be less than before.
+// Reply: the sink as the only one of `queues`, unless the caller's node no longer leads. This and
+// the next three calls do nothing in another generation.
 struct AdvanceSink {
   PartitionKey key;
   std::uint32_t generation = 0;
   std::uint64_t next_offset = 0;
   std::uint64_t written = 0;  // records since the last call
+  // The rest needs format 13.
+  std::uint64_t skipped = 0;
+  SinkMark cursor = {};      // the target's, if it keeps one
+  bool has_revoked = false;  // RevokeCopies is done from `next_offset` on
 };
 
-// Appends records of the partition, with their reasons, to a sink's dead letters.
+// Appends records of the partition, with their reasons, to a sink's dead letters. Reply: as for
+// AdvanceSink.
 struct BuryForSink {
   PartitionKey key;
   std::uint32_t generation = 0;
   SharedBytes records;
+};
+
+// Format 13. Begins a generation at the place where the target's cursor was found, because the
+// target or the broker has gone back in time. Reply: as for AdvanceSink.
+struct RewindSink {
+  PartitionKey key;
+  std::uint32_t generation = 0;
+  std::uint64_t next_offset = 0;  // The records from here on that are gone count as lost.
+  std::uint64_t time_us = 0;      // the sequence number there
+  SinkMark cursor = {};
+  std::uint64_t dead_letters = 0;  // as the target has counted; those that the shard lacks are lost
+  bool has_diverged = false;       // The broker has lost a part of the history that the target has.
+};
+
+// Format 13. Removes a page of a sink's dead letters, or of their retried copies, whose originals
+// will be read again from `start` on. Reply: as for AdvanceSink, and `next` and `has_more`.
+struct RevokeCopies {
+  PartitionKey key;
+  std::uint32_t generation = 0;
+  Position start = {};
+  Id stream = 0;  // the sink's, or that of its dead letters
+  std::uint64_t from_offset = 0;
 };
 
 // Format 13. Reply: a page of the stream's durable `readers` whose sessions are in the shard, and
@@ -180,7 +220,8 @@ struct Call {
   // The order is part of the format.
   std::variant<call::Cancel, call::Read, call::Work, call::SavePositions, call::Describe,
                call::WatchFlags, call::Purge, call::Retry, call::Import, call::SetQueue,
-               call::FollowSink, call::AdvanceSink, call::BuryForSink, call::ListReaders>
+               call::FollowSink, call::AdvanceSink, call::BuryForSink, call::ListReaders,
+               call::RewindSink, call::RevokeCopies>
       body = {};
 };
 
@@ -215,14 +256,38 @@ struct ReaderStatus {
   std::vector<std::uint64_t> position = {};  // see DecodePosition()
 };
 
+// What format 13 adds to a SinkPosition; see "Positions" in broker/sink/README.md.
+struct SinkHistory {
+  // From this place on, the generation's dead letters differ from those of earlier ones.
+  struct Fork {
+    std::uint32_t generation = 0;
+    std::uint64_t offset = 0;
+    std::uint64_t time_us = 0;
+
+    bool operator==(const Fork&) const = default;
+  };
+
+  SinkMark cursor = {};    // as last seen
+  bool is_rewind = false;  // The generation was begun by RewindSink, and not by a seek.
+  // After the last original whose dead letter an earlier generation made, and that is not revoked.
+  std::uint64_t unrevoked_end = 0;
+  std::uint64_t skipped = 0;     // records since the sink was created
+  std::vector<Fork> forks = {};  // Generations and offsets rise.
+
+  bool operator==(const SinkHistory&) const = default;
+};
+
 // What a sink has in a partition besides a queue's next offset.
 struct SinkPosition {
-  std::uint32_t generation = 0;    // from 1; each seek begins a new one
+  std::uint32_t generation = 0;    // not 0; each seek and each RewindSink begins a higher one
   std::uint64_t start_offset = 0;  // of this generation
-  // The last seek or refill went to this offset, when the partition had this end.
+  // For release 0.8: the last seek or refill went to this offset, when the partition had this end.
   std::uint64_t rewound_offset = 0;
   std::uint64_t rewound_end = 0;
-  std::uint64_t buried_offset = 0;  // after the last dead letter
+  std::uint64_t buried_offset = 0;  // after the last dead letter of this generation
+  SinkHistory history = {};
+
+  [[nodiscard]] bool has_history() const { return history != SinkHistory(); }
 };
 
 struct QueueStatus {

@@ -28,6 +28,19 @@ auto ListFields(Is<Job> auto& v) { return std::tie(v.offset, v.failures); }
 auto ListFields(Is<SinkPosition> auto& v) {
   return std::tie(v.generation, v.start_offset, v.rewound_offset, v.rewound_end, v.buried_offset);
 }
+auto ListFields(Is<SinkMark> auto& v) { return std::tie(v.generation, v.offset); }
+auto ListFields(Is<SinkHistory::Fork> auto& v) {
+  return std::tie(v.generation, v.offset, v.time_us);
+}
+auto ListFields(Is<SinkHistory> auto& v) {
+  return std::tie(v.cursor, v.is_rewind, v.unrevoked_end, v.skipped, v.forks);
+}
+namespace call {
+auto ListFields(Is<RewindSink> auto& v) {
+  return std::tie(v.key, v.generation, v.next_offset, v.time_us, v.cursor, v.dead_letters,
+                  v.has_diverged);
+}
+}  // namespace call
 // clang-format on
 
 void PutFields(FieldWriter& out, const auto&... fields);

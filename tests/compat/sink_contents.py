@@ -12,7 +12,8 @@ from support.broker_process import wait_for
 
 def make_sinks(service, stages):
     return {"sinks": [{"name": f"{stage}-sink", "filter": f"sink/{stage}/#", "max_bytes": "4MiB", "dead_letters": LIMITS,
-                       "batch": {"messages": 1}, "http": {"url": service.url}} for stage in stages]}
+                       "exclude": ["sink/+/skipped"], "batch": {"messages": 1}, "http": {"url": service.url}}
+                      for stage in stages]}
 
 
 def get_level(request):
@@ -33,7 +34,7 @@ class SinkContents(StreamContents):
         statuses = {"written": 204, "retried": 400, "dead": 400}
         service.answer = lambda request: (statuses[get_level(request)], {}, b"")
         self.await_sink(name)
-        self.publish_all(prefix, ["written", "retried"])
+        self.publish_all(prefix, ["skipped", "written", "retried"])
         self.await_sink(name, lag_messages=0, dead_letters=1)
         self.post(f"/sinks/{name}/pause", {})
         self.publish_all(prefix, ["dead"])
@@ -43,7 +44,7 @@ class SinkContents(StreamContents):
         self.await_sink(name, dead_letters=1, dead_letters_total=2)
         self.post(f"/sinks/{name}/pause", {})
         self.publish_all(prefix, ["unwritten"])
-        return {"dead": self.read(f"{name}.dead"),
+        return {"dead": self.read(f"{name}.dead"), "skipped": 1,
                 "times": {get_level(request): json.loads(request.body)["time"] for request in service.requests}}
 
     def check_sink(self, test, stage, manifest, service):
@@ -51,6 +52,9 @@ class SinkContents(StreamContents):
         name = f"{stage}-sink"
         service.accepted.clear()
         self.await_sink(name, paused=1)
+        # A backup has no totals.
+        if int(self.get(f"/sinks/{name}")["written"]):
+            self.await_sink(name, skipped=manifest.get("skipped", 0))
         test.assertEqual(self.read(f"{name}.dead"), manifest["dead"])
         self.post(f"/sinks/{name}/retry", {})
         self.post(f"/sinks/{name}/resume", {})

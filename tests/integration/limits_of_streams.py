@@ -104,10 +104,18 @@ def fill_sink(test):
 
 
 def exceed_json_depth(test):
+    exceed_json_limit(test, "[" * 65 + "]" * 65)
+
+
+def exceed_fields(test):
+    exceed_json_limit(test, json.dumps({"list": [0] * 257}))
+
+
+def exceed_json_limit(test, excess):
     service = test.enterContext(HttpService())
     url = f"http://127.0.0.1:{service.port}/write?db=test"
-    topic = add_sink(test, influxdb={"url": url, "measurement": "m", "fields": {"value": "{payload/0}"}})
-    for payload in ("[" * 65 + "]" * 65, '["served"]'):
+    topic = add_sink(test, influxdb={"url": url, "measurement": "m", "fields": {"*": "{payload}"}})
+    for payload in (excess, '{"value": "served"}'):
         test.client().publish_acked(topic, payload)
     wait_for(lambda: any(b"served" in request.body for request in service.accepted), "the next message to be written")
     wait_for(lambda: int(test.call("GET", f"/streams/{topic}.dead")["messages"]) == 1, "a dead letter")

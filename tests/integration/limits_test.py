@@ -77,6 +77,7 @@ LIMITS = {
     "Unwritten messages": Scenario(streams.fill_sink),
     "Messages in memory": Scenario(streams.fill_sink),
     "JSON that a placeholder reads": Scenario(streams.exceed_json_depth),
+    'Fields that `"*"` takes from one message': Scenario(streams.exceed_fields),
     "HTTP responses": ShownBy("sink/http_test.py", "test_failures_cost_only_time_G12"),
 
     "New connections per second and node": Scenario(nodes.exceed_node_rate, {"limits.connect_rate": nodes.RATE}),

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Three nodes write two sinks to PostgreSQL. Kills and pauses the nodes and the database, while clients publish.
+"""Three nodes write two sinks to PostgreSQL. Kills and pauses the nodes and the database, and restores that, while clients publish.
 
     TERNMQ=build/release/bin/ternmq tests/nemesis/sink_nemesis.py --faults 100 --seed 7
 
@@ -45,7 +45,8 @@ class SinkRun(ScriptedRun):
         faults = []
         for number in range(1, self.options.faults + 1):
             faults = faults or self.random.sample(
-                [self._kill_nodes, self._kill_nodes, self._pause_node, self._crash_database, self._pause_database], 5)
+                [self._kill_nodes, self._kill_nodes, self._pause_node, self._crash_database, self._pause_database,
+                 self._restore_database], 6)
             self._await_new_rows()
             self._run_for(self.random.uniform(0, 0.5))
             fault = faults.pop()
@@ -76,8 +77,7 @@ class SinkRun(ScriptedRun):
             world.tell("defined", sink["name"], filter=sink["filter"])
         self.publishers = [Publisher(world, f"p-{number}", MESSAGES_PER_S, durable, version, breaks_s=10)
                            for number, (durable, version) in enumerate(((True, 5), (True, 4), (False, 5)))]
-        self.readers = [Reader(world, f"r-{sink['name']}", f"{sink['name']}.dead", durable=True) for sink in SINKS]
-        world.actors = [*self.publishers, *self.readers]
+        world.actors = [*self.publishers]
 
     def _await_new_rows(self):
         count = "SELECT count(*) FROM shared"
@@ -104,10 +104,24 @@ class SinkRun(ScriptedRun):
         self.database.start(ready=False)
         self._run_until(self.database.is_ready, "PostgreSQL to recover", poll_s=0.2)
 
+    def _restore_database(self):
+        dump = self.database.dump()
+        self._run_for(self.random.uniform(0.5, 2))
+        if self.random.random() < 0.5:
+            self._kill_nodes()
+        self.database.query(dump + "CHECKPOINT")
+
     def _drain(self):
         world = self.world
+        # An idle partition would notice a restore only after seconds.
+        self._await_new_rows()
+        self._run_for(2)
         world.draining = True
         self._run_until(lambda: all(publisher.idle() for publisher in self.publishers), "all messages to be acknowledged")
+        # Only now, because a refill replaces dead letters.
+        self._run_until(lambda: self._is_written(world.nodes[0]), "the sinks to reach the end", poll_s=0.2)
+        self.readers = [Reader(world, f"r-{sink['name']}", f"{sink['name']}.dead", durable=True) for sink in SINKS]
+        world.actors += self.readers
         seen = set()
         # A QoS 2 message may still be in an outbox after its PUBCOMP.
         for quiet_s in (0, 3, 15):
@@ -140,7 +154,7 @@ class SinkRun(ScriptedRun):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--faults", type=int, default=5, help="number of kills and pauses (default: %(default)s)")
+    parser.add_argument("--faults", type=int, default=6, help="number of kills, pauses and restores (default: %(default)s)")
     parser.add_argument("--seed", type=int, default=SEED, help="default: TERN_TEST_SEED, or 1")
     parser.add_argument("--logs", metavar="FOLDER", help="save the brokers' logs and the history in this directory")
     options = parser.parse_args()

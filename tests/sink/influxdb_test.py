@@ -80,12 +80,23 @@ class Influx(TargetCase):
         self.wait_for_written(4)
         self.assertEqual(service.accepted[0].headers["Authorization"], f"Token {SECRET}")
 
+    def test_a_web_page_is_no_acknowledgement(self):
+        service = self.enterContext(HttpService())
+        service.answer = lambda _: (200, {}, b"<title>Log in</title>")
+        self.start(influxdb={"url": f"{service.url}?bucket=b", **MAPPING})
+        self.publish(numbers(4))
+        self.wait_for_error("HTTP 200 instead of 204")
+        self.assertIn("HTTP 200", self.try_message("in/a", "1")["target_error"])
+        service.answer = accept
+        self.wait_for_written(4)
+
     def test_bad_settings_are_refused(self):
         url = self.enterContext(HttpService()).url
         for words, keys in (("/write?db=", {"url": f"{url}?p={SECRET}"}), ("precision", {"url": f"{url}?db=a&precision=s"}),
                             ("influxdb.measurement", {"measurement": "#a"}), ("influxdb.tags.topic", {"tags": {"topic": "{1}"}}),
                             ("influxdb.fields.time", {"fields": {"time": "{time}"}}), ("influxdb.fields", {"fields": {}}),
                             ("influxdb.fields.a", {"fields": {"a": "{nothing}"}}),
+                            ("influxdb.types.value", {"types": {"value": "number"}}), ("influxdb.time", {"time": "{clock}"}),
                             ("influxdb.token_file", {"token_file": "missing"})):
             self.assert_refused(words, influxdb={"url": f"{url}?db=a", **MAPPING, **keys})
 

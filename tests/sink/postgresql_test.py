@@ -4,11 +4,13 @@ import base64
 import hashlib
 import json
 import random
+import shutil
+import socket
 import subprocess
 import tempfile
 from pathlib import Path
 
-from target_case import SECRET, TargetCase, main, wait_for
+from target_case import SECRET, TargetCase, main, numbers, wait_for
 from support.certificates import Authority
 from support.postgresql import Postgresql
 from support.programs import Program
@@ -93,13 +95,16 @@ class PostgresqlSink(TargetCase):
         self.assert_dead_letters((payloads[617], "23514"), (payloads[1617], "23514"), ("warm", "column n"))
 
     def test_other_errors_that_a_row_causes(self):
-        self.prepare("CREATE TABLE readings (n text UNIQUE, words tsvector, place serial);"
-                     + make_trigger("RAISE WARNING 'chatter'; IF NEW.n = 'veto' THEN RAISE 'not this one'; END IF"),
+        self.prepare("CREATE TABLE readings (n text UNIQUE, words tsvector, place serial); CREATE SEQUENCE tries;"
+                     + make_trigger("""RAISE WARNING 'chatter'; IF NEW.n = 'veto' THEN RAISE 'not this one'; END IF;
+                                       ASSERT NEW.n <> 'assert'; IF NEW.n = 'own' THEN RAISE SQLSTATE 'TM001'; END IF;
+                                       IF NEW.n = 'b' AND nextval('tries') < 5 THEN RAISE serialization_failure; END IF"""),
                      {"n": "{payload}", "words": "{payload}"})
         too_long_for_index = random.Random(1).randbytes(8000).hex(" ", 20)
-        self.publish(["a", too_long_for_index, "'open", "veto", "b"])
+        self.publish(["a", too_long_for_index, "'open", "veto", "assert", "own", "b"])
         self.assert_numbers("ab")
-        self.assert_dead_letters((too_long_for_index, "54000"), ("'open", "42601"), ("veto", "not this one"))
+        self.assert_dead_letters((too_long_for_index, "54000"), ("'open", "42601"), ("veto", "not this one"),
+                                 ("assert", "P0004"), ("own", "TM001"))
         self.assertNotIn("chatter", self.broker.log())
 
     def test_faults_of_the_table_cost_only_time(self):
@@ -122,12 +127,65 @@ class PostgresqlSink(TargetCase):
         self.assert_numbers("ab")
 
     def test_a_test_tries_the_row_and_leaves_nothing(self):
-        self.prepare(NUMBERS)
-        good, bad = (self.call("POST", "/test", {"topic": "in/a", "payload": base64.b64encode(text).decode()})
-                     for text in (b"1", b"warm"))
-        self.assertEqual((good["target_error"], good["record_error"], bad["target_error"]), ("", "", ""))
-        self.assertIn("22P02", bad["record_error"])
-        self.assert_numbers([])
+        self.prepare("CREATE TABLE known (n int PRIMARY KEY); INSERT INTO known VALUES (1), (2);"
+                     "CREATE TABLE readings (n int UNIQUE REFERENCES known INITIALLY DEFERRED, place serial);"
+                     "INSERT INTO readings VALUES (2)")
+        for text, error in (("1", "^$"), ("warm", "22P02"), ("2", "23505"), ("3", "23503")):
+            trial = self.try_message("in/a", text)
+            self.assertEqual(trial["target_error"], "")
+            self.assertRegex(trial["record_error"], error)
+        self.assert_numbers([2])
+
+    def test_a_missing_table_is_suggested_and_takes_typed_values(self):
+        self.prepare("", {"at": "{payload/ts}", "n": "{payload/n}", "on": "{payload/on}", "t": "{payload/t}", "raw": "{payload}"},
+                     types={"at": "unix_s", "n": "integer", "on": "boolean"})
+        payload = '{"ts": 1798861234, "n": 21.0, "on": "ON", "t": 1.5}'
+        self.database.query(self.try_message("in/a", payload)["create_table"])
+        self.publish([payload.replace("ON", "dim"), payload])
+        self.assert_rows('SELECT extract(epoch FROM at) AS s, n, "on", t, raw FROM readings',
+                         [(1798861234, 21, True, 1.5, json.loads(payload))])
+        self.assert_dead_letters((payload.replace("ON", "dim"), "does not have the type boolean"))
+        self.assertEqual(self.try_message("in/a", payload)["create_table"], "")
+
+    def test_a_number_without_a_type_is_no_date(self):
+        self.prepare("CREATE TABLE readings (n timestamptz, place serial)")
+        self.publish(["1798861204"])
+        self.assert_dead_letters(("1798861204", "unix_s"))
+
+    def test_an_upsert_keeps_the_latest_row_also_against_a_retry(self):
+        self.prepare("CREATE TABLE readings (device int PRIMARY KEY, at timestamptz, n int CONSTRAINT small CHECK (n < 100))",
+                     {"device": "{2}", "at": "{time}", "n": "{payload}"}, upsert=["device"])
+        self.publish([("in/1", "100"), ("in/2", "1"), ("in/2", "200")])
+        self.assert_dead_letters(("100", "23514"), ("200", "23514"))
+        self.call("POST", "/pause", {})
+        self.publish([(f"in/{'0' * (number % 2)}1", str(number)) for number in range(50)])
+        self.call("POST", "/resume", {})
+        self.assert_rows("SELECT device, n FROM readings ORDER BY device", [(1, 49), (2, 1)])
+        self.database.query("ALTER TABLE readings DROP CONSTRAINT small")
+        self.call("POST", "/retry", {})
+        self.assert_rows("SELECT device, n FROM readings ORDER BY device", [(1, 49), (2, 200)])
+
+    def test_a_missing_partition_is_awaited_unless_other_rows_wait_behind_it(self):
+        self.prepare("CREATE TABLE readings (n int, place serial) PARTITION BY RANGE (n)")
+        self.publish(["1", "2"])
+        self.wait_for_error("no partition")
+        self.database.query("CREATE TABLE small PARTITION OF readings FOR VALUES FROM (0) TO (10)")
+        self.publish(["99", "3"])
+        self.assert_numbers([1, 2, 3])
+        self.assert_dead_letters(("99", "no partition"))
+
+    def test_a_view_with_a_trigger_is_written(self):
+        self.prepare(NUMBERS + """CREATE VIEW front AS SELECT n FROM readings; CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql
+                                  AS 'BEGIN INSERT INTO readings VALUES (NEW.n); RETURN NEW; END';
+                                  CREATE TRIGGER pass INSTEAD OF INSERT ON front FOR EACH ROW EXECUTE FUNCTION pass()""", table="front")
+        self.publish(["1"])
+        self.assert_numbers([1])
+
+    def test_a_host_that_hangs_is_passed_over(self):
+        hung = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        self.prepare(NUMBERS, url=self.database.url.replace("@", f"@127.0.0.1:{hung.getsockname()[1]},") + "?connect_timeout=1")
+        self.publish(["1"])
+        self.assert_numbers([1])
 
     def test_tls_scram_and_the_least_rights(self):
         password, ca = Path(self.folder, "password"), Path(self.folder, "trusted.crt")
@@ -157,16 +215,17 @@ class PostgresqlSink(TargetCase):
         self.prepare(NUMBERS)
         self.publish(["1"])
         self.assert_numbers([1])
-        self.broker.stop()
+        self.call("POST", "/pause", {})
         self.database.query("ALTER TABLE ternmq_offsets RENAME TO model; TRUNCATE readings")
         with Program(self.database.psql, stdin=subprocess.PIPE) as rival, rival.process.stdin as commands:
             commands.write(b"BEGIN; CREATE TABLE ternmq_offsets (LIKE model INCLUDING ALL); SELECT 'created';\n")
             commands.flush()
             rival.wait_line("created")
-            self.broker.start_again().await_ready()
+            self.call("POST", "/seek", {"start": "earliest"})
             self.await_session("wait_event_type = 'Lock'")
             commands.write(b"COMMIT;\n")
             commands.flush()
+            self.call("POST", "/resume", {})
             self.assert_numbers([1])
         self.assertNotIn("cannot write", self.broker.log())
 
@@ -213,16 +272,60 @@ class PostgresqlSink(TargetCase):
         self.prepare(NUMBERS)
         self.publish(["1", "2"])
         self.assert_numbers([1, 2])
-        for number, restore in enumerate(("DELETE FROM readings WHERE n > 1; UPDATE ternmq_offsets SET next_offset = 1",
-                                          "TRUNCATE readings; DROP TABLE ternmq_offsets"), 3):
-            self.database.query(restore)
-            self.publish([str(number)])
-            self.assert_numbers(range(1, number + 1))
+        # As release 0.8 moves the position.
+        self.database.query("DELETE FROM readings WHERE n > 1; UPDATE ternmq_offsets SET next_offset = 1 WHERE stream_id !~ ':'")
+        self.publish(["3"])
+        self.assert_numbers([1, 2, 3])
+        dump = self.database.dump()
+        self.database.query("DROP TABLE ternmq_offsets")
+        self.publish(["4"])
+        self.wait_for_error("has no position for this sink")
+        self.database.query(dump)
+        self.assert_numbers([1, 2, 3, 4])
         self.call("POST", "/pause", {})
         self.database.query("TRUNCATE readings")
         self.call("POST", "/seek", {"start": "earliest"})
         self.call("POST", "/resume", {})
         self.assert_numbers([1, 2, 3, 4])
+
+    def test_a_broker_that_boots_from_a_snapshot_writes_each_message_once(self):
+        self.prepare(NUMBERS)
+        self.publish(["1"])
+        self.assert_numbers([1])
+        self.call("POST", "/pause", {})
+        self.publish(["2"])
+        self.broker.stop()
+        shutil.copytree(self.broker.data_dir, self.folder / "snapshot")
+        self.broker.start_again().await_ready()
+        self.call("POST", "/resume", {})
+        self.publish(["3", "bad", "4"])
+        self.assert_numbers([1, 2, 3, 4])
+        self.broker.stop()
+        shutil.rmtree(self.broker.data_dir)
+        shutil.move(self.folder / "snapshot", self.broker.data_dir)
+        self.broker.start_again().await_ready()
+        self.publish(numbers(5, 11))
+        self.call("POST", "/resume", {})
+        self.assert_numbers(range(1, 11))
+        self.assertEqual(self.count("lost"), 1)
+
+    def test_a_stop_is_a_problem_and_outlasts_a_restart(self):
+        self.prepare(NUMBERS)
+        self.publish(["1"])
+        self.assert_numbers([1])
+        self.database.query("UPDATE ternmq_offsets SET next_offset = 4 WHERE stream_id !~ ':'")
+        self.publish(["2"])
+        self.wait_for_error("ahead of the stream")
+        self.publish(numbers(3, 7))
+        self.broker.stop()
+        self.broker.start_again().await_ready()
+        wait_for(lambda: "sink_stopped" in self.broker.get("/api/v1/problems")[1], "the problem", DEADLINE_S, 0.2)
+        self.assertEqual((self.call("GET", "")["state"], self.broker.metric("ternmq_sink_up")), ("stopped", 0))
+        self.call("POST", "/pause", {})
+        self.database.query("TRUNCATE readings")
+        self.call("POST", "/seek", {"start": "earliest"})
+        self.call("POST", "/resume", {})
+        self.assert_numbers(range(1, 7))
 
     def test_a_retried_dead_letter_keeps_its_time(self):
         self.prepare("CREATE TABLE readings (n int CONSTRAINT odd CHECK (n <> 2), at timestamptz, place serial)",

@@ -29,11 +29,17 @@ class SinkTemplate : public ::testing::Test {
     return item;
   }
 
+  static config::SinkPostgresql MakeSettings(config::SinkMapping columns) {
+    config::SinkPostgresql settings;
+    settings.columns = std::move(columns);
+    return settings;
+  }
+
   // Empty if there is none.
   static std::string FindProblem(std::string_view text, std::string_view payload = "{}") {
     Templates templates;
     if (auto problem = templates.Add(text)) return *problem;
-    return templates.Render(MakeItem(payload)).value_or("");
+    return templates.Render(MakeItem(payload)).value_or(Refusal()).reason;
   }
 };
 
@@ -101,11 +107,13 @@ TEST_F(SinkTemplate, ParsesJsonOnlyOnDemandAndWithinLimits) {
   const auto nest = [](std::size_t levels) {
     return std::string(levels, '[') + std::string(levels, ']');
   };
-  const std::string largest = "[1]" + std::string(JsonPicker::kBytesMax - 3, ' ');
+  const std::string largest = "[1]" + std::string(JsonWalker::kBytesMax - 3, ' ');
   EXPECT_EQ(FindProblem("{payload/0}", nest(64)), "");
   EXPECT_EQ(FindProblem("{payload/0}", largest), "");
   const std::string payloads[] = {
-      "", "[1", "[1]x", {"[1]\0x", 5}, "[\"\xff\"]", R"(["\ud800"])", nest(65), largest + ' '};
+      "",           "[1",   "[1]x",      "1,2",         "1] [2",      "[01]",          "[1.]",
+      "[tru]",      "[1,]", "{\"a\" 1}", {"[1]\0x", 5}, "[\"\xff\"]", R"(["\ud800"])", nest(65),
+      largest + ' '};
   for (const std::string& payload : payloads) {
     EXPECT_TRUE(FindProblem("{payload/0?}", payload).starts_with("the payload")) << payload.size();
     EXPECT_EQ(FindProblem("{payload}", payload), "");
@@ -114,12 +122,72 @@ TEST_F(SinkTemplate, ParsesJsonOnlyOnDemandAndWithinLimits) {
 
 TEST_F(SinkTemplate, ARefusedRowLeavesTheBatchUnchanged) {
   PostgresqlRows rows;
-  ASSERT_FALSE(rows.Configure({{"a", "{1}"}, {"b", "{4?}"}, {"c", "{payload}"}}));
+  ASSERT_FALSE(rows.Configure(MakeSettings({{"a", "{1}"}, {"b", "{4?}"}, {"c", "{payload}"}})));
   rows.columns()[0].type = PostgresqlRows::Type::kBytea;
   EXPECT_FALSE(rows.Add(MakeItem("x\ty")));
   EXPECT_TRUE(rows.Add(MakeItem("\xff")));
   EXPECT_EQ(rows.data(), "\\\\x61\t\\N\tx\\ty\n");
   EXPECT_EQ(rows.DescribeFirstRow(), "a: \\x61\nb: NULL\nc: x\\ty\n");
+}
+
+TEST_F(SinkTemplate, ConvertsToTheNamedType) {
+  using Type = ValueType;
+  const struct {
+    Type type;
+    std::string_view payload;
+    std::string_view value;  // "!": it has another type
+  } cases[] = {
+      {Type::kFloat, " +021.50\n", "21.5"},
+      {Type::kFloat, "nan", ""},
+      {Type::kFloat, "-Inf", ""},
+      {Type::kFloat, "", ""},
+      {Type::kFloat, "1e999", "!"},
+      {Type::kFloat, "ON", "!"},
+      {Type::kInteger, "21.0", "21"},
+      {Type::kInteger, "-21.6", "-22"},
+      {Type::kInteger, "9223372036854775807", "9223372036854775807"},
+      {Type::kInteger, "9223372036854775808", "!"},
+      {Type::kBoolean, "ON", "true"},
+      {Type::kBoolean, "off", "false"},
+      {Type::kBoolean, "2", "!"},
+      {Type::kText, "nan", "nan"},
+      {Type::kText, "\xff", "!"},
+      {Type::kUnixS, "1798861234.5", "2027-01-02T03:40:34.500000Z"},
+      {Type::kUnixMs, "1798861234001", "2027-01-02T03:40:34.001000Z"},
+      {Type::kUnixUs, "1798861234000001", "2027-01-02T03:40:34.000001Z"},
+      {Type::kUnixS, "1798861234001", "!"},
+      {Type::kUnixS, "-1", "!"},
+  };
+  for (const auto& [type, payload, value] : cases) {
+    Templates required;
+    Templates optional;
+    ASSERT_FALSE(required.Add("{payload}", type) || optional.Add("{payload?}", type));
+    const std::optional<Refusal> refusal = required.Render(MakeItem(payload));
+    EXPECT_EQ(refusal ? "!" : required.values()[0].text, value) << payload;
+    EXPECT_TRUE(!refusal || refusal->lacks_value);
+    ASSERT_FALSE(optional.Render(MakeItem(payload)));
+    EXPECT_EQ(optional.values()[0].is_absent(), value.empty() || value == "!") << payload;
+  }
+}
+
+TEST_F(SinkTemplate, AJsonColumnGetsWhatIsNotJsonAsAString) {
+  for (const char* other : {"{qos}", "{payload/t?}"}) {
+    for (const auto& [payload, field] : std::vector<std::pair<std::string, std::string>>{
+             {"Online", R"("Online")"},
+             {"", R"("")"},
+             {"[nan]", R"("[nan]")"},
+             {"[123456789012345678901]", "[123456789012345678901]"},
+             {"21.5", "21.5"}}) {
+      PostgresqlRows rows;
+      ASSERT_FALSE(rows.Configure(MakeSettings({{"a", "{payload}"}, {"b", other}})));
+      rows.columns()[0].type = PostgresqlRows::Type::kJson;
+      if (const auto refusal = rows.Add(MakeItem(payload))) {
+        EXPECT_TRUE(other[1] == 'p' && refusal->lacks_value) << payload;
+      } else {
+        EXPECT_EQ(rows.data().substr(0, rows.data().find('\t')), field);
+      }
+    }
+  }
 }
 
 TEST(SinkPostgresqlSettings, ProblemsNameTheKeyAndNoPassword) {
@@ -140,6 +208,15 @@ TEST(SinkPostgresqlSettings, ProblemsNameTheKeyAndNoPassword) {
         "postgresql://h/d?password=sesame", "password=sesame", "mysql://sesame"}) {
     expect_problem("url", &Settings::url, url);
   }
+  for (const char* url :
+       {"postgresql://h:5432/d?user=me@example.org", "host=::1 user=me@example.org"}) {
+    Settings other = good;
+    other.url = url;
+    EXPECT_EQ(CheckPostgresqlSettings(other), std::nullopt);
+  }
+  expect_problem("types.topic", &Settings::types, config::SinkMapping{{"topic", "string"}});
+  expect_problem("types.other", &Settings::types, config::SinkMapping{{"other", "text"}});
+  expect_problem("upsert", &Settings::upsert, std::vector<std::string>{"other"});
   for (const char* name : {"", "a.", ".a", "a.b.c", "{1}"}) {
     expect_problem("table", &Settings::table, name);
     expect_problem("offsets_table", &Settings::offsets_table, name);
@@ -157,7 +234,7 @@ TEST_F(SinkTemplate, OnlyATenantsSinkRendersLocalNames) {
     Templates templates;
     EXPECT_EQ(templates.Add("{tenant},{topic},{1},{client_id},{user?}"), std::nullopt);
     const auto problem = templates.Render(LocalizeItem(settings, item));
-    return problem ? *problem : std::string(templates.values()[0].text);
+    return problem ? problem->reason : std::string(templates.values()[0].text);
   };
   EXPECT_EQ(render("a", "$tenant/a/x/y", "$tenant/a/c"), "a,x/y,x,c,u");
   EXPECT_EQ(render("a", "$tenant/a$/$x", "back-end"), "a,$x,$x,,");

@@ -1,11 +1,9 @@
-// A Writer between a real store and a scripted target, on virtual time (G12).
+// Batches, retries and dead letters of a Writer.
 
-#include "broker/sink/writer.h"
-
-#include <map>
+#include <numeric>
 #include <random>
 
-#include "tests/session/stream_rig.h"
+#include "tests/sink/writer_rig.h"
 
 namespace tern::sink {
 namespace {
@@ -13,111 +11,6 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 using testing::SizeIs;
-
-// Rejects the payloads that begin with `rejected`, and cannot encode those that begin with "?".
-struct ScriptedDatabase : Target {
-  struct Data {
-    std::vector<std::string> rows;
-    std::vector<std::uint64_t> times_us;
-    std::map<std::uint32_t, Cursor> cursors;
-  };
-
-  Result Open() override { return {}; }
-  [[nodiscard]] bool keeps_cursor() const override { return has_cursors; }
-  Result LoadCursor(Cursor& cursor) override {
-    Cursor& stored = data.cursors[cursor.partition];
-    if (stored.generation < cursor.generation) stored = cursor;
-    cursor = stored;
-    return {};
-  }
-  void ClearBatch() override { batch.clear(); }
-  std::optional<std::string> Add(const Item& item) override {
-    if (AsText(item.message.payload).starts_with('?')) return "no\nvalue\xff";
-    batch.push_back(item);
-    return std::nullopt;
-  }
-  Result Write(const Cursor& cursor, std::uint64_t next_offset) override {
-    sizes.push_back(batch.size());
-    if (!failure.ok() && !commits_anyway) return failure;
-    Cursor& stored = data.cursors[cursor.partition];
-    if (has_cursors && stored.offset != cursor.offset) return {Result::Kind::kMoved};
-    for (const Item& item : batch) {
-      if (AsText(item.message.payload).starts_with(rejected))
-        return {Result::Kind::kRejected, "bad"};
-    }
-    for (const Item& item : batch) {
-      data.rows.emplace_back(AsText(item.message.payload));
-      data.times_us.push_back(item.time_us);
-    }
-    stored.offset = next_offset;
-    return failure;
-  }
-  [[nodiscard]] std::string DescribeBatch() const override { return {}; }
-
-  Data data;
-  std::vector<Item> batch;
-  std::vector<std::size_t> sizes;  // of all attempts
-  Result failure;
-  bool commits_anyway = false;
-  bool has_cursors = true;
-  char rejected = '!';
-};
-
-class SinkWriter : public session::StreamRig {
- protected:
-  SinkWriter() {
-    defined.streams.erase(2);
-    queue() = {.id = 2, .name = "q", .stream = 1, .filter = "s/0", .is_sink = true};
-    settings.source = {.name = "q", .filter = "s/0", .stream = "s"};
-    settings.batch_messages = 8;
-    rig.store().first().store().node().on_sink_reply = [this](const auto& reply) {
-      writer->TakeReply(reply);
-    };
-    Define();
-    Restart();
-  }
-  ~SinkWriter() override {
-    rig.store().first().store().node().on_sink_reply = [](const auto&) {};
-  }
-
-  // The calls of the old writer's last step are lost.
-  void Restart() {
-    calls.clear();
-    writer.emplace(Writer::Environment{
-        settings, target, shared,
-        [this](streams::Call&& call) { calls.push_back(std::move(call)); },
-        [] { return static_cast<std::int64_t>(session::Rig::ReadClock() / 1000); },
-        ++restarts << 32U});
-    Assign();
-  }
-  void Assign(bool leads = true) {
-    writer->Assign(*rig.store().shared().catalog_source.Get(), {leads});
-  }
-  // False if the writer is idle.
-  bool Step() {
-    for (streams::Call& call : std::exchange(calls, {})) {
-      rig.store().first().store().router().CallStream(replica::SinksOf({}), std::move(call));
-    }
-    rig.Settle();
-    const auto now_ms = static_cast<std::int64_t>(session::Rig::ReadClock() / 1'000'000);
-    return writer->Step() <= now_ms || !calls.empty();
-  }
-  void RunFor(int ms, int step_ms = 50) {
-    for (; ms >= 0; ms -= step_ms) {
-      while (Step()) {
-      }
-      if (ms > 0) Pass(step_ms);
-    }
-  }
-  const replica::QueuePosition& position() { return *state().FindQueue({2}); }
-
-  config::Sink settings;
-  ScriptedDatabase target;
-  WriterShared shared;
-  std::vector<streams::Call> calls;
-  std::optional<Writer> writer;
-  std::uint64_t restarts = 0;
-};
 
 TEST_F(SinkWriter, WritesFullBatchesAtOnceAndTheRestAfterTheWait) {
   const Texts all = PublishNumbers("s/", 19);
@@ -187,15 +80,6 @@ TEST_F(SinkWriter, TheNextLeaderDoesNotWriteADeadLetter) {
   EXPECT_EQ(position().next_offset, 1U);
 }
 
-TEST_F(SinkWriter, SkipsNothingForADatabaseThatIsAhead) {
-  RunFor(0);
-  PublishNumbers("s/", 3);
-  target.data.cursors[0].offset = 9;
-  RunFor(500);
-  EXPECT_THAT(writer->ListStates().at(0).last_error, testing::HasSubstr("ahead of the stream"));
-  EXPECT_EQ(position().next_offset, 0U);
-}
-
 TEST_F(SinkWriter, WritesNothingWhileItsSettingsAreNotInEffect) {
   settings.source.stream = "other";
   Restart();
@@ -204,44 +88,109 @@ TEST_F(SinkWriter, WritesNothingWhileItsSettingsAreNotInEffect) {
   EXPECT_THAT(target.sizes, IsEmpty());
 }
 
-TEST_F(SinkWriter, RefillsARestoredDatabase) {
-  PublishNumbers("s/", 1);
-  RunFor(50);
-  const ScriptedDatabase::Data backup = target.data;
-  PublishNumbers("s/", 2);
-  RunFor(50);
-  for (const ScriptedDatabase::Data& restored : {backup, ScriptedDatabase::Data()}) {
-    target.data = restored;
-    RunFor(12'000, 1000);
-    EXPECT_THAT(target.data.rows, ElementsAre("0", "1", "2"));
-  }
+TEST_F(SinkWriter, BatchesShrinkAfterATimeoutAndRegrowGradually) {
+  settings.batch_messages = 64;
+  target.size_max = 20;
+  Texts all = PublishNumbers("s/", 64);
+  RunFor(1000);
+  EXPECT_EQ(target.data.rows, all);
+  EXPECT_THAT(std::span(target.sizes).first(3), ElementsAre(64, 32, 16));
+  target.size_max = SIZE_MAX;
+  target.sizes.clear();
+  PublishNumbers("s/", 600);
+  RunFor(100);
+  EXPECT_LT(target.sizes.front(), 32U);
+  EXPECT_EQ(std::ranges::max(target.sizes), 64U);
 }
 
-TEST_F(SinkWriter, ARetriedRecordKeepsItsTimeAndIsWrittenOnceAfterARefillOrSeek) {
-  for (const char* payload : {"!", "a"}) Publish("s/0", payload);
-  RunFor(50);
-  target.rejected = 'x';
-  calls.push_back({1, 0, streams::call::Retry{{2}, streams::kNever}});
-  RunFor(50);
-  ASSERT_THAT(target.data.rows, ElementsAre("a", "!"));
-  EXPECT_LT(target.data.times_us[1], target.data.times_us[0]);
-  target.data = {};
-  RunFor(12'000, 1000);
-  EXPECT_THAT(target.data.rows, ElementsAre("!", "a"));
-
-  queue().is_paused = true;
-  Define();
-  Assign();
-  target.data.rows.clear();
-  calls.push_back({2, 0, streams::call::SetQueue{{2}, 0}});
+TEST_F(SinkWriter, ManyRejectedRecordsDoNotCostAFullBatchEach) {
+  settings.batch_messages = 200;
+  for (int i = 0; i < 400; ++i) Publish("s/0", i % 10 == 5 ? "!" : "a");
   RunFor(100);
-  EXPECT_EQ(target.data.cursors[0].offset, 0U);
-  EXPECT_THAT(target.data.rows, IsEmpty());
-  queue().is_paused = false;
+  EXPECT_THAT(target.data.rows, SizeIs(360));
+  EXPECT_LT(std::accumulate(target.sizes.begin(), target.sizes.end(), std::size_t{0}), 2000U);
+}
+
+TEST_F(SinkWriter, OneSkipFindsTheCulprit) {
+  settings.retry_min = settings.retry_max;
+  for (const char* payload : {"a", "b", "c", "d", "e", "poison", "f", "g"}) Publish("s/0", payload);
+  RunFor(100);
+  ASSERT_TRUE(GetState().is_stuck);
+  writer->Skip();
+  RunFor(100);
+  EXPECT_THAT(target.data.rows, ElementsAre("a", "b", "c", "d", "e", "f", "g"));
+  EXPECT_THAT(ReadAll("q.dead"), ElementsAre("poison"));
+  Publish("s/0", "poison");
+  RunFor(100);
+  EXPECT_TRUE(GetState().is_stuck);
+}
+
+TEST_F(SinkWriter, ADeferredRecordWaitsUntilItHoldsUpAWritableOne) {
+  settings.retry_max = settings.retry_min;
+  for (int i = 0; i < 3; ++i) Publish("s/0", "<early");
+  RunFor(1000);
+  EXPECT_EQ(GetState().last_error, "no partition");
+  EXPECT_EQ(position().dead_letters, 0U);
+  target.deferred = '>';
+  RunFor(200);
+  EXPECT_THAT(target.data.rows, SizeIs(3));
+
+  // The writable one is beyond the buffer.
+  for (int i = 0; i < 20; ++i) Publish("s/0", ">old");
+  RunFor(500);
+  for (int i = 0; i < 20; ++i) Publish("s/0", i < 19 ? ">old" : "new");
+  RunFor(500);
+  EXPECT_EQ(target.data.rows.back(), "new");
+  EXPECT_EQ(position().dead_letters, 39U);
+  RetryAll();
+  RunFor(500);
+  EXPECT_EQ(position().dead_letters, 78U);
+  EXPECT_EQ(GetState().kind, PartitionState::Kind::kRunning);
+}
+
+TEST_F(SinkWriter, SkippedRecordsAreCountedAndAreNoDeadLetters) {
+  queue().filter = settings.source.filter = "s/#";
+  settings.exclude = {"s/+/set"};
   Define();
-  Assign();
-  RunFor(50);
-  EXPECT_THAT(target.data.rows, ElementsAre("!", "a"));
+  Restart();
+  for (const auto if_missing : {config::SinkIfMissing::kDeadLetter, config::SinkIfMissing::kSkip}) {
+    settings.if_missing = if_missing;
+    Publish("s/0/set", "?");
+    for (const char* payload : {"-", "a", "-", "?"}) Publish("s/0", payload);
+    RunFor(1000);
+  }
+  EXPECT_THAT(target.data.rows, ElementsAre("a", "a"));
+  EXPECT_THAT(ReadAll("q.dead"), ElementsAre("-", "-", "?", "?"));
+  EXPECT_EQ(position().sink.history.skipped, 4U);
+  EXPECT_EQ(position().next_offset, 10U);
+}
+
+TEST_F(SinkWriter, DeadLettersThatTheirLimitDeletesAreLost) {
+  defined.streams[3].retention.max_bytes = 8000;
+  Define();
+  for (int i = 0; i < 40; ++i) Publish("s/0", std::string(400, '?'));
+  RunFor(2000);
+  EXPECT_GT(position().lost, 0U);
+  EXPECT_EQ(position().lost + ReadAll("q.dead").size(), 40U);
+}
+
+TEST_F(SinkWriter, ABatchThatWasNotLoggedIsCountedByTheNextWriter) {
+  RunFor(0);
+  PublishNumbers("s/", 8);
+  while (target.data.rows.empty()) Step();
+  Restart();
+  RunFor(100);
+  EXPECT_EQ(position().finished, 8U);
+}
+
+TEST_F(SinkWriter, ItReadsNoMoreThanItsBufferAndOneLargeRecord) {
+  shared.buffer_bytes = 8192;
+  settings.batch_messages = 1000;
+  RunFor(0);
+  for (int i = 0; i < 100; ++i) Publish("s/0", std::string(i == 50 ? 100'000 : 1000, 'a'));
+  RunFor(100);
+  EXPECT_THAT(target.data.rows, SizeIs(100));
+  EXPECT_LE(std::ranges::max(target.sizes), 17U);
 }
 
 TEST_F(SinkWriter, OnlyTheLeaderWritesAndNothingAgesOutMeanwhile) {

@@ -89,6 +89,10 @@ class Postgresql:
             raise AssertionError(f"{sql[:200]}: {done.stderr}")
         return done.stdout.strip()
 
+    def dump(self):
+        """Returns statements for query() that restore the present contents, one at a time."""
+        return subprocess.check_output([f"{PROGRAMS}/pg_dump", "--clean", "--if-exists", self.psql[-1]], encoding="utf-8")
+
     def select(self, sql):
         """Returns the rows as tuples of JSON values. The columns need distinct names."""
         return [tuple(row.values()) for row in json.loads(self.query(f"SELECT json_agg(found) FROM ({sql}) found") or "[]")]

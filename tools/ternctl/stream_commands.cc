@@ -216,8 +216,8 @@ void BuildSinkGroup(StreamGroupBuilder group) {
   group.AddChange("pause", "Stop a sink, and wait for its batches in flight", "POST",
                   "/{name}/pause", "paused");
   group.AddChange("resume", "Let a paused sink write again", "POST", "/{name}/resume", "resumed");
-  group.AddCall("skip", "Make a dead letter of the first message of each stuck partition", "POST",
-                "/{name}/skip", &FormatSinkSkip);
+  group.AddCall("skip", "Make a dead letter of the message on which each stuck partition fails",
+                "POST", "/{name}/skip", &FormatSinkSkip);
   AddDeadLetterCommands(group, "Send all or the selected dead letters again, out of order",
                         "Only errors that contain this text");
   CLI::App& seek = group.AddCall("seek", "Rewind or advance a paused sink", "POST", "/{name}/seek",

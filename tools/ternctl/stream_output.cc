@@ -200,6 +200,10 @@ std::string FormatSinkTest(const Json& response) {
            Shown(response.at("target")) + " target; nothing was written\n";
   }
   for (const Json& note : response.at("notes")) text += "note: " + Printable(Shown(note)) + "\n";
+  if (const std::string statement = response.value("create_table", ""); !statement.empty()) {
+    text += "-- The table is missing. This statement creates one for such messages:\n" +
+            Printable(statement) + "\n";
+  }
   std::istringstream record(response.value("record", ""));
   for (std::string line; std::getline(record, line);) text += "  " + Printable(line) + "\n";
   return text;
@@ -208,7 +212,7 @@ std::string FormatSinkTest(const Json& response) {
 std::string FormatSinkSkip(const Json& response) {
   std::string text;
   for (const Json& partition : response.at("partitions")) {
-    text += "the first message of partition " + Shown(partition) + " becomes a dead letter\n";
+    text += "the message on which partition " + Shown(partition) + " fails becomes a dead letter\n";
   }
   return text;
 }

@@ -21,6 +21,7 @@
 #include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/reserved_ids.h"
+#include "ternmq/admin/v1/sinks.pb.h"
 
 namespace tern::admin {
 namespace {
@@ -238,7 +239,28 @@ struct ExplainSources {
   // The calls as users make them.
   decltype(Call::run) list_bridges;
   decltype(Call::run) get_bridge;
+  decltype(Call::run) get_sink;
 };
+
+void NoteFailingSinks(const ExplainSources& sources, v1::ExplainMessageResponse& response) {
+  for (v1::MatchedStream& row : *response.mutable_streams()) {
+    if (row.kind() != "sink" || row.outcome() != "kept") continue;
+    v1::SinkName request;
+    request.set_name(row.name());
+    v1::SinkInfo sink;
+    if (!sources.get_sink(request, sink).done()) continue;
+    for (const v1::SinkPartition& part : sink.partitions()) {
+      const std::string& state = part.state();
+      if (part.partition() != row.partition() ||
+          (state != "retrying" && state != "stopped" && state != "blocked")) {
+        continue;
+      }
+      // The error may quote another tenant's data.
+      row.set_detail("it waits, because the sink is " + state + "; 'ternctl sink show " +
+                     row.name() + "' says why");
+    }
+  }
+}
 
 bool SendsTopic(const v1::Bridge& bridge, const std::string& topic) {
   return std::any_of(bridge.rules().begin(), bridge.rules().end(), [&](const auto& rule) {
@@ -316,8 +338,11 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sour
     notes.push_back("bridges and global subscribers are not listed; for those, explain " +
                     query.topic() + " without a tenant");
   }
-  // A silent node would delay the answer once more for each bridge.
-  if (response.missing().empty()) NoteBridges(sources, query.topic(), notes);
+  // A silent node would delay the answer once more for each bridge and sink.
+  if (response.missing().empty()) {
+    NoteBridges(sources, query.topic(), notes);
+    NoteFailingSinks(sources, response);
+  }
   for (std::string& note : notes) response.add_notes(std::move(note));
   response.set_summary(SummarizeMessage(response));
   return {};
@@ -338,7 +363,8 @@ void AddExplainCalls(NodeCalls& node, Nodes* nodes, std::span<const config::Hook
                      CallTable& table) {
   table.Describe(*v1::ClientReport::descriptor()->file());
   const ExplainSources sources{hooks, table.FindMethod("ListBridges")->run,
-                               table.FindMethod("GetBridge")->run};
+                               table.FindMethod("GetBridge")->run,
+                               table.FindMethod("GetSink")->run};
   table.Add<v1::ExplainMessageRequest, v1::ExplainMessageResponse>(
       "ExplainMessage", std::bind_front(&ExplainMessage, std::ref(node), nodes, sources));
   table.Add<v1::ExplainClientRequest, v1::ExplainClientResponse>(

@@ -59,6 +59,7 @@ inline constexpr ProblemKind
     kConsumerLosing{"consumer_losing", kCritical, "queue", "#ternmqconsumerlosing"},
     kDeadLetters{"dead_letters", kWarning, "queue", "#ternmqdeadletters"},
     kSinkRetrying{"sink_retrying", kWarning, "sink", "#ternmqsinkdown"},
+    kSinkStopped{"sink_stopped", kCritical, "sink", "#ternmqsinkdown"},
     kSinkBlocked{"sink_blocked", kWarning, "sink", "#ternmqsinkdown"},
     kSinkPaused{"sink_paused", kWarning, "sink", "#ternmqconsumerlagging"},
     kHookFailing{"hook_failing", kWarning, "hook", "#ternmqhookfailing"},

@@ -136,10 +136,10 @@ class SinkService {
               "only a paused sink can seek; run 'ternctl sink pause " + request.name() +
                   (request.tenant().empty() ? "" : " --tenant ") + request.tenant() + "'"};
     }
-    if (found.sink.stream == found.sink.id && *start_us != 0 && *start_us != streams::kLatest) {
-      return {Outcome::Kind::kConflict, "sink " + request.name() +
-                                            " owns its stream, which keeps no history; it can seek "
-                                            "only to earliest (what is unwritten) or latest"};
+    // In a sink's own stream, `earliest` leaves out what is written.
+    std::optional<StreamStatus> unwritten;
+    if (found.sink.stream == found.sink.id && *start_us == 0) {
+      unwritten = FetchStreamStatus(node_, found.catalog, &found.stream);
     }
     const auto from = *start_us == streams::kLatest ? streams::Position{.offset = streams::kNever}
                                                     : streams::Position{.time_us = *start_us};
@@ -153,12 +153,14 @@ class SinkService {
     }
     const std::vector<StreamReply> starts = CallShards(node_, calls);
     for (std::uint32_t partition = 0; partition < found.stream.partitions; ++partition) {
-      if (starts[partition] == nullptr) {
+      const auto* const status = unwritten ? unwritten->Find(found.sink, partition) : nullptr;
+      if (starts[partition] == nullptr || (unwritten && status == nullptr)) {
         return {Outcome::Kind::kUnavailable,
                 "nothing was changed: a shard's leader did not respond"};
       }
-      calls[partition].body =
-          streams::call::SetQueue{{found.sink.id, partition}, starts[partition]->next.offset};
+      calls[partition].body = streams::call::SetQueue{
+          {found.sink.id, partition},
+          status != nullptr ? status->next_offset : starts[partition]->next.offset};
     }
     for (const StreamReply& reply : CallShards(node_, std::move(calls))) {
       if (reply == nullptr || reply->count == 0) {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <string_view>
-#include <utility>
+#include <tuple>
 
 #include "broker/admin/overview/problem_kinds.h"
 
@@ -15,8 +15,8 @@ namespace {
 namespace v1 = ternmq::admin::v1;
 
 // A sink has the first of these that any of its partitions has.
-constexpr std::array<std::string_view, 6> kSinkStates = {"blocked",  "retrying", "unknown",
-                                                         "starting", "running",  "paused"};
+constexpr std::array<std::string_view, 7> kSinkStates = {
+    "blocked", "stopped", "retrying", "unknown", "starting", "running", "paused"};
 constexpr double kPausedBacklogSeconds = 60;
 
 v1::SinkPartition ShowSinkPartition(const SinkReports& reports, const std::string& name,
@@ -58,8 +58,8 @@ void SummarizeSinkPartitions(v1::SinkInfo& info) {
   };
   const auto rank_error = [](const v1::SinkPartition& row) {
     using google::protobuf::util::TimeUtil;
-    return std::pair(row.state() == "retrying",
-                     TimeUtil::TimestampToMilliseconds(row.last_error_time()));
+    return std::tuple(row.state() == "stopped", row.state() == "retrying",
+                      TimeUtil::TimestampToMilliseconds(row.last_error_time()));
   };
   const v1::SinkPartition* worst = &info.partitions(0);
   const v1::SinkPartition* failed = worst;
@@ -110,6 +110,7 @@ v1::SinkInfo ShowSink(const StreamStatus& status, const SinkReports& reports,
                             stream.ShardOf(partition, status.catalog->shards()));
     const streams::QueueStatus* const position = status.Find(sink, partition);
     if (position == nullptr) continue;
+    info.set_skipped(info.skipped() + position->sink.history.skipped);
     row.set_lag_messages(position->lag);
     row.set_lag_s(status.GetLagSeconds(*position));
     EstimateSinkBacklog(stream, *status.Find(stream, partition), row, info);
@@ -132,6 +133,8 @@ void FindSinkProblems(const StreamStatus& status, const std::string& node,
               " lacks it; add it there, or remove it everywhere and run 'ternctl sink delete " +
               name + "'",
           node);
+    } else if (info.state() == "stopped") {
+      add(problem::kSinkStopped, " has stopped: " + info.last_error(), node);
     } else if (info.state() == "retrying") {
       add(problem::kSinkRetrying, " cannot write from node " + node + ": " + info.last_error(),
           node);

@@ -46,14 +46,20 @@ void TrySinkTarget(config::Sink settings, const sink::Item& item, v1::TestSinkRe
   response.set_target(std::string(sink::NameTarget(settings)));
   const std::atomic<bool> cancelled = false;
   const std::unique_ptr<sink::Target> target = sink::MakeTarget(settings, cancelled);
+  sink::Item local = sink::LocalizeItem(settings, item);
+  if (item.client_id.empty()) local.user = item.user;  // A test may name only the user.
   sink::Result result = target->Open();
-  if (result.ok()) {
-    sink::Item local = sink::LocalizeItem(settings, item);
-    if (item.client_id.empty()) local.user = item.user;  // A test may name only the user.
-    if (const std::optional<std::string> error = target->Add(local)) {
-      response.set_record_error(EscapeUnlessUtf8(*error));
-    } else {
+  if (!result.ok()) {
+    response.set_create_table(target->SuggestTable(local));
+  } else {
+    if (sink::IsExcluded(settings, local)) {
+      response.add_notes("the sink would skip this message: exclude matches its topic");
+    } else if (const std::optional<sink::Refusal> refusal = target->Add(local); !refusal) {
       response.set_record(target->DescribeBatch());
+    } else if (sink::IsSkipped(settings, *refusal)) {
+      response.add_notes("the sink would skip this message: " + EscapeUnlessUtf8(refusal->reason));
+    } else {
+      response.set_record_error(EscapeUnlessUtf8(refusal->reason));
     }
     result = target->Probe();
   }

@@ -13,7 +13,7 @@ namespace {
 namespace v1 = ternmq::admin::v1;
 
 void ShowWriterState(const sink::PartitionState& state, v1::SinkPartition& row) {
-  constexpr std::array kNames = {"starting", "running", "retrying", "paused"};
+  constexpr std::array kNames = {"starting", "running", "retrying", "paused", "stopped"};
   row.set_partition(state.partition);
   row.set_state(kNames.at(static_cast<std::size_t>(state.kind)));
   row.set_stuck(state.is_stuck);

@@ -90,7 +90,9 @@ void StreamProblems::Check(const StreamStatus& status, v1::NodeFindings& finding
     }
     if (TrackLosses(status, queue, before)) {
       add(problem::kConsumerLosing, queue.name,
-          " has lost messages: its stream deleted them before they were finished");
+          queue.is_sink ? " has lost messages: its stream or dead letters were full, or they are "
+                          "missing after a restore"
+                        : " has lost messages: its stream deleted them before they were finished");
     }
     if (recently_appended.contains(queue.dead_letters())) {
       add(problem::kDeadLetters, queue.name, " has new dead letters");

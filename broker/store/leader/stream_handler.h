@@ -75,6 +75,13 @@ class StreamHandler {
   void Serve(CallKey call, const streams::call::FollowSink& follow) { sinks_[call] = follow; }
   void Serve(CallKey call, const streams::call::AdvanceSink& advance);
   void Serve(CallKey call, const streams::call::BuryForSink& bury);
+  void Serve(CallKey call, const streams::call::RewindSink& rewind);
+  void Serve(CallKey call, const streams::call::RevokeCopies& revoke);
+  void RevokePage(CallKey call, const streams::call::RevokeCopies& revoke, const StreamScan& scan);
+  // Refuses the call of a writer whose node no longer leads.
+  [[nodiscard]] bool AdmitWriter(CallKey call);
+  // Returns what replies with the sink's status.
+  [[nodiscard]] std::function<void()> MakeSinkReply(CallKey call, streams::PartitionKey key);
   void AnswerSinks();
 
   void AnswerWatches();

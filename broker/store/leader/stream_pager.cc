@@ -24,6 +24,14 @@ std::uint64_t GetAgeClock(const LeaderContext& context) {
   return std::max<std::uint64_t>(context.state->streams().GetAgeClock(0, message_ms), 1);
 }
 
+std::uint32_t MakeSinkGeneration(const LeaderContext& context) {
+  if (context.node.format < life::kUpgradesStreams) return 0;
+  // A wrong clock must leave room for further generations.
+  constexpr std::uint64_t kSecondsMax = 4'000'000'000;
+  return static_cast<std::uint32_t>(
+      std::clamp<std::uint64_t>(ReadWallTimeUs(context) / 1'000'000, 1, kSecondsMax));
+}
+
 std::uint64_t EstimateTimeUs(const LeaderContext& context, const streams::Position& position) {
   const std::uint64_t now_us = ReadWallTimeUs(context);
   const std::uint64_t clock_ms = GetAgeClock(context);

@@ -30,6 +30,9 @@ struct CallKey {
 [[nodiscard]] std::uint64_t ReadWallTimeUs(const LeaderContext& context);
 // The present Position::shard_ms; 0 unless the shard's streams are upgraded.
 [[nodiscard]] std::uint64_t GetAgeClock(const LeaderContext& context);
+// The lowest number for a sink's next generation; 0 at format 12. It is the time in seconds, so
+// that a broker that has gone back to a snapshot does not use a number again.
+[[nodiscard]] std::uint32_t MakeSinkGeneration(const LeaderContext& context);
 // When the record was stored. If its sequence number is in the future, its age decides.
 [[nodiscard]] std::uint64_t EstimateTimeUs(const LeaderContext& context,
                                            const streams::Position& position);

@@ -14,6 +14,8 @@ constexpr std::uint64_t kTimeEntryMsMin = 60'000;
 constexpr std::uint64_t kTimeEntryMsMax = 3'600'000;
 constexpr std::uint64_t kLargeRecordBytesMin = 4096;
 constexpr std::size_t kKeptJobsPerPage = 512;
+// A sink's own stream keeps written records this long, in at most half of its room.
+constexpr std::uint64_t kWrittenAgeMsMax = 86'400'000;
 
 }  // namespace
 
@@ -77,20 +79,27 @@ void StreamTrimmer::Check(const streams::Stream& stream, streams::PartitionKey k
         stream, key);
   }
   if (partition.is_trimming) return;
-  if (log.IsRemoved(first.offset)) return Trim(key, {.offset = log.SkipRemoved()}, streams::kNever);
+  if (stream.role == streams::Stream::Role::kDeadLetters && log.IsRemoved(first.offset)) {
+    return Trim(key, {.offset = log.SkipRemoved()}, streams::kNever);
+  }
 
+  // Finished records go while the partition is larger than `spared_bytes`.
   const bool is_owned = stream.role == streams::Stream::Role::kOfQueue;
-  const bool frees_finished =
-      is_owned ? is_first_finished || (needs.gaps != 0 && log.GetBytes() > share / 2)
-               : is_over && stream.refuses_when_full && (is_first_finished || needs.gaps != 0);
+  const bool keeps_written = is_owned && KeepsWritten(key);
   const std::uint64_t target_bytes = partition.limit_bytes - share + share / 16 * 15;
+  std::uint64_t spared_bytes = stream.refuses_when_full ? partition.limit_bytes : streams::kNever;
+  streams::Position bound{.bytes = first.bytes + log.GetBytes() - target_bytes};
+  if (keeps_written) {
+    spared_bytes = share / 2;
+    bound = {.bytes = log.end().bytes - share / 16 * 7};
+  } else if (is_owned) {
+    spared_bytes = is_first_finished ? 0 : share / 2;
+    bound = {.offset = needs.next_offset};
+  }
   const bool is_urgent = is_over && (is_first_finished || has_many_gaps);
-  if (frees_finished && (is_urgent || HasPassed(partition.next_trim_ms))) {
-    return TrimFinished(
-        key,
-        is_owned ? streams::Position{.offset = needs.next_offset}
-                 : streams::Position{.bytes = first.bytes + log.GetBytes() - target_bytes},
-        needs);
+  if (log.GetBytes() > spared_bytes && (is_first_finished || needs.gaps != 0) &&
+      (is_urgent || HasPassed(partition.next_trim_ms))) {
+    return TrimFinished(key, bound, needs);
   }
   // Readers get the newest record even if it exceeds the limit alone.
   if (is_over && !stream.refuses_when_full && log.GetOldestOffset() + 1 < log.end().offset) {
@@ -98,7 +107,7 @@ void StreamTrimmer::Check(const streams::Stream& stream, streams::PartitionKey k
   }
   partition.is_pinned = is_over;
 
-  const std::uint64_t max_age_ms = stream.retention.max_age_ms;
+  const std::uint64_t max_age_ms = keeps_written ? kWrittenAgeMsMax : stream.retention.max_age_ms;
   if (max_age_ms == streams::kNever || first.offset == log.end().offset) return;
   MaybeLogTime(max_age_ms);
   const std::uint64_t age_ms = age_clock_ms - std::min(age_clock_ms, first.shard_ms);
@@ -108,6 +117,24 @@ void StreamTrimmer::Check(const streams::Stream& stream, streams::PartitionKey k
       HasPassed(std::max(context_.now_ms + left_ms, partition.next_trim_ms))) {
     TrimFinished(key, {.shard_ms = age_clock_ms - max_age_ms + 1}, needs);
   }
+}
+
+// Only a target that keeps a cursor can be refilled.
+bool StreamTrimmer::KeepsWritten(streams::PartitionKey key) const {
+  const QueuePosition* const owner = context_.state->streams().FindQueue(key);
+  return owner != nullptr && owner->sink.history.cursor.generation != 0 &&
+         !context_.node.is_disk_full;
+}
+
+void StreamTrimmer::CountDeletedDeadLetters(streams::PartitionKey key, std::uint64_t first_offset) {
+  const streams::Queue* const owner = context_.node.catalog->FindQueue(key.id - 1);
+  if (owner == nullptr || !owner->is_sink || !context_.state->streams().is_upgraded()) return;
+  const StreamLog& log = context_.state->streams().GetLog(key);
+  NoteSinkEntry entry{{owner->id, key.partition}};
+  for (std::uint64_t offset = log.first().offset; offset < first_offset; ++offset) {
+    if (!log.IsRemoved(offset)) ++entry.lost;
+  }
+  proposals_.Add(entry, OtherProposal{});
 }
 
 StreamTrimmer::Needs StreamTrimmer::GetNeeds(streams::PartitionKey key) const {
@@ -146,7 +173,8 @@ void StreamTrimmer::DropOldest(const streams::Stream& stream, streams::Partition
     Warn("a burst replaces a partition's whole history; raise max_bytes", stream, key);
   }
   if (log.kept().empty()) {
-    return Trim(key, {.bytes = log.end().bytes - target_bytes}, log.end().offset - 1);
+    return Trim(key, {.bytes = log.end().bytes - target_bytes}, log.end().offset - 1,
+                /*drops_dead_letters=*/stream.role == streams::Stream::Role::kDeadLetters);
   }
   RemoveRecordsEntry entry{key};
   std::uint64_t left_bytes = log.GetBytes();
@@ -168,15 +196,17 @@ void StreamTrimmer::TrimFinished(streams::PartitionKey key, const streams::Posit
 }
 
 void StreamTrimmer::Trim(streams::PartitionKey key, streams::Position bound,
-                         std::uint64_t before_offset) {
+                         std::uint64_t before_offset, bool drops_dead_letters) {
   bound.offset = std::min(bound.offset, before_offset);
   pager_.Read({.key = key, .from = bound, .before_offset = before_offset, .records_max = 0},
-              [this, key, before_offset, end_trim = BeginTrim(key)](const StreamScan& scan) {
+              [this, key, before_offset, drops_dead_letters,
+               end_trim = BeginTrim(key)](const StreamScan& scan) {
                 const StreamLog& log = context_.state->streams().GetLog(key);
                 const std::uint64_t left_bytes =
                     log.end().bytes - scan.next().bytes + log.kept_bytes();
                 partitions_[key].is_pinned = scan.next().offset >= before_offset &&
                                              left_bytes > partitions_[key].limit_bytes;
+                if (drops_dead_letters) CountDeletedDeadLetters(key, scan.next().offset);
                 proposals_.Add(TrimStreamEntry{key, scan.next()}, BarrierProposal{end_trim});
               });
 }

@@ -53,7 +53,12 @@ class StreamTrimmer {
   // Deletes finished records that do not reach `bound`. It may take several calls.
   void TrimFinished(streams::PartitionKey key, const streams::Position& bound, const Needs& needs);
   // Deletes the records that do not reach `bound`, but none from `before_offset` on.
-  void Trim(streams::PartitionKey key, streams::Position bound, std::uint64_t before_offset);
+  void Trim(streams::PartitionKey key, streams::Position bound, std::uint64_t before_offset,
+            bool drops_dead_letters = false);
+  // Those of a sink count as lost.
+  void CountDeletedDeadLetters(streams::PartitionKey key, std::uint64_t first_offset);
+  // Whether the partition is a sink's own, and keeps what is written for a refill.
+  [[nodiscard]] bool KeepsWritten(streams::PartitionKey key) const;
   // Moves the partition's first record past a page of open jobs, which are kept.
   void KeepJobs(streams::PartitionKey key, const streams::Position& bound,
                 std::uint64_t next_offset);

@@ -68,7 +68,8 @@ void WorkQueue::Restart(std::uint64_t next_offset, std::vector<streams::Job> job
   progress_ = Progress();
   progress_.phase = Phase::kRestarting;
   auto resume = Guard(progress_.alive, [this] { progress_.phase = Phase::kRecovering; });
-  proposals_.Add(StartQueueEntry{key_, definition_.stream, next_offset, std::move(jobs)},
+  proposals_.Add(StartQueueEntry{key_, definition_.stream, next_offset, std::move(jobs),
+                                 definition_.is_sink ? MakeSinkGeneration(context_) : 0},
                  BarrierProposal{[resume, done = std::move(done)] {
                    resume();
                    done();

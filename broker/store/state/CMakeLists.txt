@@ -23,7 +23,7 @@ tern_library(tern_shard
     stream_log.cc
     stream_rows.cc
     stream_scan.cc
-    stream_state.cc
+    stream_state.cc stream_state_sinks.cc
     tenant_counts.cc
     will_owner.cc
   DEPS tern_base tern_table tern_auth tern_config tern_mqtt tern_session)

@@ -628,6 +628,8 @@ template void EncodeFields(std::uint64_t, const PositionsEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const AdvanceSinkEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const UpgradeStreamsEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const RemoveRecordsEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const RewindSinkEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const NoteSinkEntry&, FieldWriter&);
 
 Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms,
                             Fields& fields) {

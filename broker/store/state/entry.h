@@ -230,7 +230,8 @@ using EntryFields =
                  TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry,
                  LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry, SealEntry, ClockEntry,
                  AppendEntry, TrimStreamEntry, DropStreamEntry, StartQueueEntry, SettleEntry,
-                 PositionsEntry, AdvanceSinkEntry, UpgradeStreamsEntry, RemoveRecordsEntry>;
+                 PositionsEntry, AdvanceSinkEntry, UpgradeStreamsEntry, RemoveRecordsEntry,
+                 RewindSinkEntry, NoteSinkEntry>;
 
 struct ShardEntry {
   std::uint64_t time_ms = 0;
@@ -251,15 +252,17 @@ void EncodeFields(std::uint64_t time_ms, const Fields& fields, FieldWriter& out)
 class EntryDecoder {
  public:
   // The fields of the entry decoded last, good until the next one.
-  using Fields = std::variant<
-      const OpenEntry*, const CloseEntry*, const SubscribeEntry*, const UnsubscribeEntry*,
-      const EnqueueEntry*, const AcknowledgeEntry*, const TakeQos2Entry*, const ReleaseQos2Entry*,
-      const RetainEntry*, const PassTimeEntry*, const TrimOutboxEntry*, const ReplayEntry*,
-      const LoseConnectionsEntry*, const CompareEntry*, const PickEntry*, const LimitsEntry*,
-      const ChunkEntry*, const UnpinEntry*, const DeferEntry*, const SealEntry*, const ClockEntry*,
-      const AppendEntry*, const TrimStreamEntry*, const DropStreamEntry*, const StartQueueEntry*,
-      const SettleEntry*, const PositionsEntry*, const AdvanceSinkEntry*,
-      const UpgradeStreamsEntry*, const RemoveRecordsEntry*>;
+  using Fields =
+      std::variant<const OpenEntry*, const CloseEntry*, const SubscribeEntry*,
+                   const UnsubscribeEntry*, const EnqueueEntry*, const AcknowledgeEntry*,
+                   const TakeQos2Entry*, const ReleaseQos2Entry*, const RetainEntry*,
+                   const PassTimeEntry*, const TrimOutboxEntry*, const ReplayEntry*,
+                   const LoseConnectionsEntry*, const CompareEntry*, const PickEntry*,
+                   const LimitsEntry*, const ChunkEntry*, const UnpinEntry*, const DeferEntry*,
+                   const SealEntry*, const ClockEntry*, const AppendEntry*, const TrimStreamEntry*,
+                   const DropStreamEntry*, const StartQueueEntry*, const SettleEntry*,
+                   const PositionsEntry*, const AdvanceSinkEntry*, const UpgradeStreamsEntry*,
+                   const RemoveRecordsEntry*, const RewindSinkEntry*, const NoteSinkEntry*>;
 
   // As DecodeEntry().
   Status Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms, Fields& fields);
@@ -270,7 +273,8 @@ class EntryDecoder {
              TrimOutboxEntry, ReplayEntry, LoseConnectionsEntry, CompareEntry, PickEntry,
              LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry, SealEntry, ClockEntry, AppendEntry,
              TrimStreamEntry, DropStreamEntry, StartQueueEntry, SettleEntry, PositionsEntry,
-             AdvanceSinkEntry, UpgradeStreamsEntry, RemoveRecordsEntry>
+             AdvanceSinkEntry, UpgradeStreamsEntry, RemoveRecordsEntry, RewindSinkEntry,
+             NoteSinkEntry>
       kinds_;
 };
 

@@ -223,6 +223,8 @@ class Shard {
   void Do(const AdvanceSinkEntry& entry) { streams_.Apply(entry); }
   void Do(const UpgradeStreamsEntry& /*entry*/) { streams_.Upgrade(downtime_ms()); }
   void Do(const RemoveRecordsEntry& entry) { streams_.Apply(entry); }
+  void Do(const RewindSinkEntry& entry) { streams_.Apply(entry); }
+  void Do(const NoteSinkEntry& entry) { streams_.Apply(entry); }
   void Do(const PositionsEntry& positions);
 
   // What is no session and no retained message; of the outbox so many items.

@@ -11,6 +11,14 @@ using streams::PutFields;
 // In the cause: the details follow the reason.
 constexpr unsigned kAppendDetailsBit = 0x80;
 
+namespace {
+
+bool HasExtension(const AdvanceSinkEntry& entry) {
+  return entry.skipped != 0 || entry.cursor != streams::SinkMark() || entry.has_revoked;
+}
+
+}  // namespace
+
 void Write(FieldWriter& out, const AppendEntry& entry) {
   Write(out, entry.message);
   PutFields(out, entry.targets, entry.time_us);
@@ -60,10 +68,15 @@ void Read(FieldReader& in, DropStreamEntry& entry) {
 
 void Write(FieldWriter& out, const StartQueueEntry& entry) {
   PutFields(out, entry.key, entry.stream, entry.next_offset, entry.jobs);
+  if (entry.generation_min != 0) out.Put(entry.generation_min);
 }
 
 void Read(FieldReader& in, StartQueueEntry& entry) {
+  entry = {};
   GetFields(in, entry.key, entry.stream, entry.next_offset, entry.jobs);
+  if (in.left() == 0) return;
+  GetFields(in, entry.generation_min);
+  in.Demand(entry.generation_min != 0);
 }
 
 void Write(FieldWriter& out, const SettleEntry& entry) {
@@ -85,10 +98,15 @@ void Read(FieldReader& in, PositionsEntry& entry) {
 
 void Write(FieldWriter& out, const AdvanceSinkEntry& entry) {
   PutFields(out, entry.key, entry.generation, entry.next_offset, entry.written);
+  if (HasExtension(entry)) PutFields(out, entry.skipped, entry.cursor, entry.has_revoked);
 }
 
 void Read(FieldReader& in, AdvanceSinkEntry& entry) {
+  entry = {};
   GetFields(in, entry.key, entry.generation, entry.next_offset, entry.written);
+  if (in.left() == 0) return;
+  GetFields(in, entry.skipped, entry.cursor, entry.has_revoked);
+  in.Demand(HasExtension(entry));
 }
 
 void Write(FieldWriter& out, const RemoveRecordsEntry& entry) {
@@ -97,6 +115,22 @@ void Write(FieldWriter& out, const RemoveRecordsEntry& entry) {
 
 void Read(FieldReader& in, RemoveRecordsEntry& entry) {
   GetFields(in, entry.key, entry.offsets);
+}
+
+void Write(FieldWriter& out, const RewindSinkEntry& entry) {
+  PutFields(out, entry.rewind, entry.generation_min);
+}
+
+void Read(FieldReader& in, RewindSinkEntry& entry) {
+  GetFields(in, entry.rewind, entry.generation_min);
+}
+
+void Write(FieldWriter& out, const NoteSinkEntry& entry) {
+  PutFields(out, entry.key, entry.lost, entry.fork);
+}
+
+void Read(FieldReader& in, NoteSinkEntry& entry) {
+  GetFields(in, entry.key, entry.lost, entry.fork);
 }
 
 }  // namespace tern::replica

@@ -23,7 +23,8 @@ struct AppendEntry {
     kRetry = 3,           // deletes the record that ends at `moved_end`, in the log `moved_from`
     kSinkDeadLetter = 4,  // as kDeadLetter, for a sink in its `generation`
     kKeep = 5,            // format 13; the payload is a record for StreamLog::Keep()
-    kLast = kKeep,
+    kSinkDeadCopy = 6,    // format 13; as kSinkDeadLetter, and removes the retried record
+    kLast = kSinkDeadCopy,
   };
 
   mqtt::MessageView message = {};
@@ -60,6 +61,7 @@ struct StartQueueEntry {
   streams::Id stream = 0;
   std::uint64_t next_offset = 0;  // limited to the partition's records
   std::vector<streams::Job> jobs = {};
+  std::uint32_t generation_min = 0;  // format 13, of a sink; see MakeSinkGeneration()
 };
 
 struct SettleEntry {
@@ -88,6 +90,19 @@ struct RemoveRecordsEntry {
   std::vector<std::uint64_t> offsets = {};
 };
 
+// Format 13.
+struct RewindSinkEntry {
+  streams::call::RewindSink rewind = {};
+  std::uint32_t generation_min = 0;
+};
+
+// Format 13. What a leader does to a sink's dead letters.
+struct NoteSinkEntry {
+  streams::PartitionKey key;
+  std::uint64_t lost = 0;                // It deletes so many at their size limit.
+  streams::SinkHistory::Fork fork = {};  // It revokes some, unless the generation is 0.
+};
+
 // Without the source and the body, which entry.cc handles for all kinds.
 void Write(FieldWriter& out, const AppendEntry& entry);
 void Read(FieldReader& in, AppendEntry& entry);
@@ -107,5 +122,9 @@ inline void Write(FieldWriter& /*out*/, const UpgradeStreamsEntry& /*entry*/) {}
 inline void Read(FieldReader& /*in*/, UpgradeStreamsEntry& /*entry*/) {}
 void Write(FieldWriter& out, const RemoveRecordsEntry& entry);
 void Read(FieldReader& in, RemoveRecordsEntry& entry);
+void Write(FieldWriter& out, const RewindSinkEntry& entry);
+void Read(FieldReader& in, RewindSinkEntry& entry);
+void Write(FieldWriter& out, const NoteSinkEntry& entry);
+void Read(FieldReader& in, NoteSinkEntry& entry);
 
 }  // namespace tern::replica

@@ -33,6 +33,16 @@ std::string_view EncodeLogHead(FieldWriter& out, const StreamLog& log) {
   return out.text();
 }
 
+std::string_view EncodeQueueRow(FieldWriter& out, const QueuePosition& queue) {
+  out.Clear();
+  const bool is_extended = queue.sink.has_history();
+  streams::PutFields(out, is_extended ? kExtendedStreamRowVersion : kStreamRowVersion, queue.stream,
+                     queue.next_offset, queue.ListJobs(), queue.finished, queue.lost,
+                     queue.dead_letters, queue.sink);
+  if (is_extended) streams::PutField(out, queue.sink.history);
+  return out.text();
+}
+
 }  // namespace
 
 std::string MakeReaderRowKey(SessionId session, std::string_view subscription) {
@@ -62,9 +72,7 @@ void StreamState::WriteCheckpoint(table::Batch& batch) {
   }
   for (auto& [key, queue] : queues_) {
     if (!std::exchange(queue.is_dirty, false)) continue;
-    batch.Put(kTable, MakePartitionRowKey(kQueueRow, key),
-              EncodeStreamRow(out, queue.stream, queue.next_offset, queue.ListJobs(),
-                              queue.finished, queue.lost, queue.dead_letters, queue.sink));
+    batch.Put(kTable, MakePartitionRowKey(kQueueRow, key), EncodeQueueRow(out, queue));
   }
   for (auto& [key, reader] : readers_) {
     if (!std::exchange(reader.is_dirty, false)) continue;
@@ -112,6 +120,7 @@ Status StreamState::LoadRow(std::string_view key, std::string_view value) {
     std::vector<streams::Job> jobs;
     streams::GetFields(in, queue.stream, queue.next_offset, jobs, queue.finished, queue.lost,
                        queue.dead_letters, queue.sink);
+    if (version == kExtendedStreamRowVersion) streams::GetField(in, queue.sink.history);
     for (const streams::Job& job : jobs) queue.jobs[job.offset] = job.failures;
   } else if (key.starts_with(kReaderRow) && key.size() > 9) {
     streams::GetField(in, readers_[{SessionId(partition.id), std::string(key.substr(9))}].position);
@@ -136,6 +145,7 @@ void StreamState::AddTo(StateHash& hash) const {
     hash.Add(EncodeStreamRow(out, key, queue.stream, queue.next_offset, queue.jobs.size(),
                              queue.GetOldestNeeded(), queue.finished, queue.lost,
                              queue.dead_letters, queue.sink));
+    if (queue.sink.has_history()) hash.Add(EncodeStreamRow(out, queue.sink.history));
   }
   if (uncounted_ms_) hash.Add(*uncounted_ms_);
   if (!readers_.empty()) hash.Add(readers_.size());

@@ -61,11 +61,8 @@ bool StreamState::TakeMoved(const AppendEntry& entry) {
   }
   const auto queue = queues_.find(from);
   if (queue == queues_.end()) return false;
-  if (entry.cause == AppendEntry::Cause::kSinkDeadLetter) {
-    streams::SinkPosition& sink = queue->second.sink;
-    if (entry.generation != sink.generation || entry.moved_end.offset <= sink.buried_offset)
-      return false;
-    sink.buried_offset = entry.moved_end.offset;
+  if (entry.cause != AppendEntry::Cause::kDeadLetter) {
+    if (!TakeSinkDeadLetter(entry, queue->second)) return false;
   } else if (queue->second.jobs.erase(entry.moved_end.offset - 1) == 0) {
     return false;
   }
@@ -158,9 +155,7 @@ void StreamState::Apply(const StartQueueEntry& entry) {
   const StreamLog& log = GetLog({entry.stream, entry.key.partition});
   QueuePosition& queue = queues_[entry.key];
   queue.stream = entry.stream;
-  const std::uint64_t start = std::clamp(entry.next_offset, log.first().offset, log.end().offset);
-  queue.sink = {queue.sink.generation + 1, start, start, log.end().offset};
-  queue.next_offset = start;
+  queue.next_offset = BeginGeneration(entry.key, queue, entry.next_offset, entry.generation_min);
   const auto previous = std::exchange(queue.jobs, {});
   for (const streams::Job& job : entry.jobs) {
     const bool exists = job.offset >= log.first().offset || log.kept().contains(job.offset);
@@ -190,21 +185,6 @@ void StreamState::Apply(const SettleEntry& entry) {
     queue.finished += queue.jobs.erase(offset);
     if (has_kept) MaybeRelease(log_key, offset);
   }
-  queue.is_dirty = true;
-}
-
-void StreamState::Apply(const AdvanceSinkEntry& entry) {
-  const auto found = queues_.find(entry.key);
-  if (found == queues_.end() || found->second.sink.generation != entry.generation) return;
-  QueuePosition& queue = found->second;
-  const StreamLog& log = GetLog({queue.stream, entry.key.partition});
-  const std::uint64_t next = std::clamp(entry.next_offset, log.first().offset, log.end().offset);
-  // The target is refilled, and may reject other records this time.
-  if (next < queue.next_offset) {
-    queue.sink = {entry.generation, queue.sink.start_offset, next, log.end().offset};
-  }
-  queue.next_offset = next;
-  queue.finished += entry.written;
   queue.is_dirty = true;
 }
 

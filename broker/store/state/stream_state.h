@@ -58,9 +58,12 @@ class StreamState {
   void Apply(const DropStreamEntry& entry);
   void Apply(const StartQueueEntry& entry);
   void Apply(const SettleEntry& entry);
-  void Apply(const AdvanceSinkEntry& entry);
   void Apply(const PositionsEntry& entry);
   void Apply(const RemoveRecordsEntry& entry);
+  // Those of sinks (stream_state_sinks.cc).
+  void Apply(const AdvanceSinkEntry& entry);
+  void Apply(const RewindSinkEntry& entry);
+  void Apply(const NoteSinkEntry& entry);
   void Upgrade(std::uint64_t downtime_ms) { uncounted_ms_ = uncounted_ms_.value_or(downtime_ms); }
   // Of one subscription, or of all if it is empty.
   void ErasePositions(SessionId session, std::string_view subscription = {});
@@ -99,6 +102,11 @@ class StreamState {
     return logs_.try_emplace(key, dirty_bytes_).first->second;
   }
   [[nodiscard]] bool TakeMoved(const AppendEntry& entry);
+  // False if it is stale.
+  [[nodiscard]] bool TakeSinkDeadLetter(const AppendEntry& entry, QueuePosition& sink);
+  // Returns the first offset of the new generation. Of a queue, only the number counts.
+  std::uint64_t BeginGeneration(streams::PartitionKey key, QueuePosition& queue,
+                                std::uint64_t offset, std::uint32_t generation_min);
   [[nodiscard]] bool Keep(streams::PartitionKey key, std::span<const std::uint8_t> bytes);
   // Removes the partition's record if it is kept and no longer a job of any queue.
   void MaybeRelease(streams::PartitionKey key, std::uint64_t offset);

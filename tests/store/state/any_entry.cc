@@ -225,13 +225,21 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
       entry.fields = PositionsEntry{Session(), Text(1), {random_(), random_()}};
       break;
     case 28:
-      entry.fields = AdvanceSinkEntry{{{random_(), 1}, 2, random_(), random_()}};
+      entry.fields =
+          AdvanceSinkEntry{{{random_(), 1}, 2, random_(), random_(), Below(2), {Below(2), 0}}};
       break;
     case 29:
       entry.fields = UpgradeStreamsEntry{};
       break;
     case 30:
       entry.fields = RemoveRecordsEntry{{random_(), 1}, {random_(), random_()}};
+      break;
+    case 31:
+      entry.fields = RewindSinkEntry{
+          {{random_(), 1}, 2, random_(), random_(), {random_(), random_()}, random_(), true}, 3};
+      break;
+    case 32:
+      entry.fields = NoteSinkEntry{{random_(), 1}, random_(), {2, random_(), random_()}};
       break;
     default: {
       PickEntry pick;

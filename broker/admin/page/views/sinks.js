@@ -15,7 +15,7 @@ import { createMessagesCard } from './stream-messages.js'
 import { LAG_COLUMNS, POLL_MS, countColumn, hideIfPartial, renderWait, showItem } from './streams.js'
 
 const CHARTED_S = 900
-const TONES = { running: 'good', retrying: 'bad', blocked: 'bad', paused: 'warn', unknown: 'warn' }
+const TONES = { running: 'good', retrying: 'bad', stopped: 'bad', blocked: 'bad', paused: 'warn', unknown: 'warn' }
 
 const renderState = ({ state }) => badge(TONES[state] ?? 'plain', state)
 const ERROR_COLUMN = { title: 'Last error', wide: true, cell: (row) => row.last_error ? name(row.last_error) : muted('–') }
@@ -77,7 +77,7 @@ function renderSink (sink) {
   return [
     sink.state === 'blocked' &&
       notice('bad', h('strong', {}, 'Blocked. '), 'A node that leads a partition lacks this sink in its configuration.'),
-    sink.last_error && notice(sink.state === 'retrying' ? 'bad' : 'plain',
+    sink.last_error && notice(['retrying', 'stopped'].includes(sink.state) ? 'bad' : 'plain',
       h('strong', {}, `Last error, ${formatDateTime(sink.last_error_time)}: `), name(sink.last_error, Infinity)),
     h('div', { class: 'columns' },
       card('Progress', facts([
@@ -85,6 +85,7 @@ function renderSink (sink) {
         ['Lag', pluralize(sink.lag_messages, 'message')],
         ['Oldest', renderWait(sink)],
         ['Written', formatCount(sink.written)],
+        ['Skipped', formatCount(sink.skipped)],
         ['Dead letters', formatCount(sink.dead_letters)],
         ['Lost', formatCount(sink.lost)]
       ])),
