@@ -148,7 +148,8 @@ def make_restart_case(*counts, fires):
 VANISHED_CASES |= {
     "TernmqRestarts": [make_restart_case(3, fires=True), make_restart_case(2, fires=False), make_restart_case(3, 2, 0, fires=True),
                        make_restart_case(3, 3, 2, fires=False), make_restart_case(6, 5, 5, fires=True),
-                       make_restart_case(3, 3, "_x6 7x9", fires=False), make_restart_case(3, 3, "7x1 stale", fires=False)],
+                       make_restart_case(3, 3, "_x6 7x9", fires=False),
+                       make_restart_case(3, 3, "7x1 stale", fires=False)],
     "TernmqCertificateExpires": make_expiry_cases(14 * 86400, 4),
     "TernmqCertificateExpiresNow": make_expiry_cases(2 * 86400, 28),
     "TernmqStreamFull": make_gauge_cases("ternmq_stream_full", 'stream="s"', 1, 0),

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Three nodes write two sinks to PostgreSQL. Kills and pauses the nodes and the database, and restores that, while clients publish.
+"""Three nodes write two sinks to PostgreSQL. Kills, pauses and restores, while clients publish.
 
     TERNMQ=build/release/bin/ternmq tests/nemesis/sink_nemesis.py --faults 100 --seed 7
 

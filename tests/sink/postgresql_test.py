@@ -1,6 +1,5 @@
 """Sinks into a real PostgreSQL server."""
 
-import base64
 import hashlib
 import json
 import random
@@ -175,9 +174,11 @@ class PostgresqlSink(TargetCase):
         self.assert_dead_letters(("99", "no partition"))
 
     def test_a_view_with_a_trigger_is_written(self):
-        self.prepare(NUMBERS + """CREATE VIEW front AS SELECT n FROM readings; CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql
+        self.prepare(NUMBERS + """CREATE VIEW front AS SELECT n FROM readings;
+                                  CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql
                                   AS 'BEGIN INSERT INTO readings VALUES (NEW.n); RETURN NEW; END';
-                                  CREATE TRIGGER pass INSTEAD OF INSERT ON front FOR EACH ROW EXECUTE FUNCTION pass()""", table="front")
+                                  CREATE TRIGGER pass INSTEAD OF INSERT ON front FOR EACH ROW EXECUTE FUNCTION pass()""",
+                     table="front")
         self.publish(["1"])
         self.assert_numbers([1])
 
