@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <string>
+#include <vector>
 
 #include "broker/sink/conversion.h"
 
@@ -42,6 +43,7 @@ class JsonWalker::Parser {
   bool Walk(std::string_view text, JsonVisitor& visitor) {
     visitor_ = &visitor;
     is_too_deep = false;
+    lax_words_.clear();
     is_strict = !text.starts_with(kByteOrderMark);
     text_.assign(1, '[').append(text.substr(is_strict ? 0 : kByteOrderMark.size())) += ']';
     const std::size_t size = text_.size();
@@ -57,6 +59,16 @@ class JsonWalker::Parser {
       if (++count > 1 || !Visit(element, 0)) return false;
     }
     return count == 1 && document.current_location().error() == simdjson::OUT_OF_BOUNDS;
+  }
+
+  [[nodiscard]] std::string MakeStrict() const {
+    std::string strict;
+    const char* from = text_.data() + 1;
+    for (const std::string_view word : lax_words_) {
+      strict.append(from, word.data()) += "null";
+      from = word.data() + word.size();
+    }
+    return strict.append(from, text_.data() + text_.size() - simdjson::SIMDJSON_PADDING - 1);
   }
 
   bool is_strict = false;
@@ -116,7 +128,10 @@ class JsonWalker::Parser {
     } else if (word == "true" || word == "false") {
       visitor_->OnScalar(Value::Kind::kBool, word);
     } else if (!word.empty() && IsNoReading(word)) {
-      is_strict = is_strict && word == "null";
+      if (word != "null") {
+        is_strict = false;
+        lax_words_.push_back(word);
+      }
       visitor_->OnScalar(Value::Kind::kNull, "null");
     } else {
       return false;
@@ -126,6 +141,7 @@ class JsonWalker::Parser {
 
   simdjson::ondemand::parser parser_;
   std::string text_;
+  std::vector<std::string_view> lax_words_;  // in `text_`
   JsonVisitor* visitor_ = nullptr;
 };
 
@@ -141,6 +157,10 @@ std::optional<Refusal> JsonWalker::Walk(std::string_view text, JsonVisitor& visi
   parser_->is_strict = false;
   if (!parser_->is_too_deep) return Refusal{"the payload is not JSON", /*lacks_value=*/true};
   return Refusal{"the payload's JSON has more than " + std::to_string(kLevelsMax) + " levels"};
+}
+
+std::string JsonWalker::MakeStrict() const {
+  return parser_->MakeStrict();
 }
 
 bool JsonWalker::was_strict() const {

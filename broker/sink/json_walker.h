@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "broker/sink/value.h"
@@ -39,6 +40,8 @@ class JsonWalker {
   std::optional<Refusal> Walk(std::string_view text, JsonVisitor& visitor);
   // The last text was JSON without those two allowances.
   [[nodiscard]] bool was_strict() const;
+  // The last text, which Walk() has accepted, rewritten so that it needs neither.
+  [[nodiscard]] std::string MakeStrict() const;
 
  private:
   class Parser;

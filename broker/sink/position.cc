@@ -56,7 +56,22 @@ PositionStep MakeStop(const PositionFacts& facts, Cursor cursor, Stop stop) {
   return {StepKind::kStop, cursor};
 }
 
+// The seek that ends a stop is for all partitions, and the stream may not reach back far enough. It
+// must not pass over what the table lacks, so the cursor keeps its place and is followed again.
+bool WouldSeekPassStop(const PositionFacts& facts) {
+  if (!facts.cursor || facts.cursor->sequence_us == 0) return false;
+  const Stop::Cause cause = facts.cursor->stop.cause;
+  return (cause == Stop::Cause::kBeforeFork || cause == Stop::Cause::kRetriesForgotten) &&
+         facts.cursor->sequence_us < facts.found.time_us;
+}
+
 PositionStep DecideSeek(const PositionFacts& facts) {
+  if (WouldSeekPassStop(facts)) {
+    const Cursor& old = *facts.cursor;
+    return {
+        StepKind::kRelease,
+        {facts.GetGeneration(), old.offset, old.sequence_us, old.dead_letters, 0, old.retried_us}};
+  }
   // The operator has chosen the start for the table as it was then.
   const bool is_overtaken = facts.cursor && facts.cursor->stop.cause == Stop::Cause::kNone &&
                             facts.cursor->mark() < facts.status.sink.history.cursor;
@@ -84,14 +99,15 @@ PositionStep FollowCursor(const PositionFacts& facts, const Cursor& cursor) {
   const bool is_from_later_generation = cursor.generation > generation;
   if (status.dead_letters != 0 &&
       (is_from_later_generation || cursor.retried_offset > found.offset)) {
-    return MakeStop(facts, cursor, {Stop::Cause::kRetriesForgotten, cursor.sequence_us});
+    return MakeStop(facts, cursor, {Stop::Cause::kRetriesForgotten, facts.now_us});
   }
   const bool has_broker_gone_back =
       has_diverged || is_from_later_generation || cursor.dead_letters > status.dead_letters;
   const streams::SinkMark known = status.sink.history.cursor;
   const bool has_target_gone_back =
       cursor.generation < generation || found.offset < status.next_offset ||
-      (known.generation == generation && cursor.offset < known.offset);
+      (cursor.offset < known.offset &&
+       (known.generation == generation || found.offset > cursor.offset));
   if (!facts.has_format_13 || (!has_broker_gone_back && !has_target_gone_back)) return {};
   return {.kind = StepKind::kRewind,
           .rewind = {status.key, status.sink.generation, std::min(cursor.offset, found.offset),
@@ -125,11 +141,13 @@ std::string ExplainStop(const Stop& stop) {
     case Stop::Cause::kBeforeFork:
       return "the database was restored to before a seek or refill, and no longer agrees with the "
              "dead letters; pause the sink, seek to " +
-             time + ", delete the rows from that time on, and resume it";
+             time +
+             " or, if 'ternctl stream show' has a later oldest message, to that time; delete the "
+             "rows from the time that you chose, and resume it";
     case Stop::Cause::kRetriesForgotten:
-      return "the broker went back in time, and may have dead letters that were written since; "
-             "discard those, pause the sink, seek to " +
-             time + ", and resume it";
+      return "the broker went back in time, so look for each dead letter in the table before you "
+             "retry it; pause the sink, seek to " +
+             time + ", delete the rows from that time on, and resume it";
     default:
       return "the database is ahead of the stream, as after a boot from a snapshot, and new "
              "messages cannot be told from written ones; correct the clock, pause the sink, seek "

@@ -66,6 +66,7 @@ struct PositionStep {
   enum class Kind : std::uint8_t {
     kContinue,  // at `found`
     kStore,     // Replace the cursor by `cursor`, and continue at `found`.
+    kRelease,   // Replace the cursor by `cursor`, which has no stop, and decide again.
     kRewind,    // Send `rewind` to the shard, and decide again.
     kStop,      // Replace the cursor by `cursor`, and write nothing.
     kWait,      // The cursor is missing, and a restore may still bring it.

@@ -127,25 +127,31 @@ const char* PostgresqlRows::AppendField(Type type, const Value& value, const Ite
     return " has a NUL byte or is not UTF-8, which only a bytea column can store";
   } else if (type == Type::kTime && LooksLikeUnixTime(value.text)) {
     return " is a number; give it the type unix_s, unix_ms or unix_us in postgresql.types";
-  } else if (type == Type::kJson && NeedsJsonQuotes(value, item)) {
-    std::string quoted;
-    AppendJsonString(quoted, value.text);
-    AppendCopyText(data_, quoted);
+  } else if (type == Type::kJson) {
+    const std::optional<std::string> json = ConvertToJson(value, item);
+    AppendCopyText(data_, json ? *json : value.text);
   } else {
     AppendCopyText(data_, value.text);
   }
   return nullptr;
 }
 
-bool PostgresqlRows::NeedsJsonQuotes(const Value& value, const Item& item) {
-  if (value.kind != Value::Kind::kBytes)
-    return value.kind == Value::Kind::kTime || value.kind == Value::Kind::kText;
-  if (templates_.has_json_payload() && value.text.data() == AsText(item.message.payload).data())
-    return false;
-  // PostgreSQL judges what exceeds the parser's limits.
-  JsonVisitor nobody;
-  const std::optional<Refusal> refusal = validator_.Walk(value.text, nobody);
-  return refusal ? refusal->lacks_value : !validator_.was_strict();
+std::optional<std::string> PostgresqlRows::ConvertToJson(const Value& value, const Item& item) {
+  if (value.kind == Value::Kind::kBytes) {
+    if (templates_.has_json_payload() && value.text.data() == AsText(item.message.payload).data())
+      return std::nullopt;
+    JsonVisitor nobody;
+    const std::optional<Refusal> refusal = validator_.Walk(value.text, nobody);
+    // PostgreSQL judges what exceeds the parser's limits.
+    if (refusal ? !refusal->lacks_value : validator_.was_strict()) return std::nullopt;
+    // A lone word such as `nan` stays text, like any other status word.
+    if (!refusal && !IsNoReading(value.text)) return validator_.MakeStrict();
+  } else if (value.kind != Value::Kind::kTime && value.kind != Value::Kind::kText) {
+    return std::nullopt;
+  }
+  std::string quoted;
+  AppendJsonString(quoted, value.text);
+  return quoted;
 }
 
 std::vector<std::string_view> PostgresqlRows::SuggestTypes(const Item& item) {

@@ -41,7 +41,8 @@ class PostgresqlRows {
  private:
   // Returns what is wrong with the value.
   [[nodiscard]] const char* AppendField(Type type, const Value& value, const Item& item);
-  [[nodiscard]] bool NeedsJsonQuotes(const Value& value, const Item& item);
+  // Nothing if the value's text is JSON already.
+  [[nodiscard]] std::optional<std::string> ConvertToJson(const Value& value, const Item& item);
 
   std::vector<Column> columns_;
   Templates templates_;

@@ -19,6 +19,8 @@ void Writer::Follow(Partition& partition, const streams::QueueStatus& status) {
   batch_ = {};
   const std::uint32_t seen = partition.facts.status.sink.generation;
   Partition next{partition.state, partition.shard, Phase::kLoading, {status}};
+  // Nobody should follow a stop's advice twice.
+  if (partition.is_stopped) next.state.last_error.clear();
   if (seen == status.sink.generation) {
     next.retry_ms = partition.retry_ms;
     next.seek_fresh_until_ms = partition.seek_fresh_until_ms;
@@ -104,12 +106,15 @@ void Writer::Decide(Partition& partition) {
   facts.now_us = environment_.read_wall_us();
   facts.is_seek_fresh = now_ms() < partition.seek_fresh_until_ms;
   const PositionStep step = DecidePosition(facts);
-  partition.is_stopped = false;
+  if (std::exchange(partition.is_stopped, false)) partition.state.last_error.clear();
   switch (step.kind) {
     case PositionStep::Kind::kContinue:
       return Attach(partition);
     case PositionStep::Kind::kStore:
       if (StoreCursor(partition, step.cursor)) Attach(partition);
+      return;
+    case PositionStep::Kind::kRelease:
+      if (StoreCursor(partition, step.cursor)) Reload(partition, 0);
       return;
     case PositionStep::Kind::kRewind:
       log::Warn(

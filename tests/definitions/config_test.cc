@@ -114,7 +114,7 @@ sinks:
   expected[0].batch_wait = {};
   expected[0].retry_max = milliseconds(2000);
   expected[0].postgresql = {
-      "postgresql://h/d", secret, "t", "ternmq_offsets", {{"z", " {1}"}, {"a.b\"", "{2}"}}};
+      "postgresql://h/d", secret, "t", "ternmq_offsets", {{"z", " {1}"}, {"a.b\"", "{2}"}}, {}, {}};
   expected[1].source = {
       .name = "h", .stream = "s", .start = streams::QueueStart::kLatest, .is_sink = true};
   expected[1].http = {"https://h/", SinkHttpFormat::kRaw, "", {secret, "", ""}};

@@ -26,6 +26,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   Expect(!is_plain || !nlohmann::json::accept(payload) || walker.was_strict() ||
              (refusal && !refusal->lacks_value),
          "what another parser accepts is JSON");
+  Expect(refusal || (!walker.Walk(walker.MakeStrict(), nobody) && walker.was_strict()),
+         "rewritten JSON is strict");
 
   const char* const types[] = {"float", "integer", "boolean", "text", "unix_s", "unix_us"};
   tern::config::SinkInfluxdb influxdb;

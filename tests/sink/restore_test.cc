@@ -106,13 +106,40 @@ TEST_F(SinkRestore, AnOwnStreamRefillsWhileItHasRoomAndCountsTheRestAsLostOnce) 
   EXPECT_EQ(state().GetLog({4}).GetBytes(), 0U);
 }
 
+TEST_F(SinkRestore, TheSeekThatEndsAStopCountsWhatTheStreamHasTrimmed) {
+  OwnStream(32'000);
+  for (const char* payload : {"!", "a"}) Publish("own", payload);
+  const ScriptedDatabase::Data backup = WriteAndBackUp(0);
+  const auto seek_to_oldest = [this] {
+    CallLeader(streams::call::SetQueue{{4}, 0});
+    RunFor(1000);
+  };
+  target.rejected = 'x';
+  target.data.DeleteFrom(0);
+  seek_to_oldest();
+  for (int i = 0; i < 40; ++i) {
+    Publish("own", std::string(900, 'a'));
+    RunFor(100);
+  }
+  Restore(backup);
+  ASSERT_EQ(GetStopCause(), Cause::kBeforeFork);
+  seek_to_oldest();
+  EXPECT_EQ(GetState().last_error, "");
+  const std::uint64_t lost = state().FindQueue({4})->lost;
+  EXPECT_GT(lost, 0U);
+  EXPECT_EQ(target.data.rows.size() - backup.rows.size() + lost, 40U);
+}
+
 TEST_F(SinkRestore, ACursorBeyondTheStreamStopsTheSinkUntilASeek) {
   WriteAndBackUp(2);
-  // Of release 0.8, and of a time that this broker's clock has not reached.
+  const std::uint64_t before_us = ReadWallUs();
+  Pass(1000);
+  const std::uint64_t ahead_us = 100 * (ReadWallUs() - before_us);  // The rig's wall clock is fast.
+  // Of release 0.8, and of a time that this broker's clock reaches only in the long run below.
   for (const bool has_sequence : {false, true}) {
     const std::size_t rows = target.data.rows.size();
     target.data.cursor = {target.data.cursor->generation, rows + 3,
-                          has_sequence ? ReadWallUs() + 100'000'000 : 0};
+                          has_sequence ? ReadWallUs() + ahead_us : 0};
     RunFor(kNoticeMs, 1000);
     PublishNumbers("s/", 5);
     RunFor(200'000, 10'000);

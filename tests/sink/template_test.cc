@@ -175,7 +175,8 @@ TEST_F(SinkTemplate, AJsonColumnGetsWhatIsNotJsonAsAString) {
     for (const auto& [payload, field] : std::vector<std::pair<std::string, std::string>>{
              {"Online", R"("Online")"},
              {"", R"("")"},
-             {"[nan]", R"("[nan]")"},
+             {"[nan, 1,-Infinity ]", "[null, 1,null ]"},
+             {"nan", R"("nan")"},
              {"[123456789012345678901]", "[123456789012345678901]"},
              {"21.5", "21.5"}}) {
       PostgresqlRows rows;

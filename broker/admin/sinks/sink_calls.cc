@@ -115,7 +115,7 @@ class SinkService {
     std::sort(response.mutable_partitions()->begin(), response.mutable_partitions()->end());
     if (!response.partitions().empty()) return {};
     return {Outcome::Kind::kConflict, "nothing was skipped: sink " + request.name() +
-                                          " is not retrying a batch; see 'ternctl sink show'"};
+                                          " is not stuck on a message; see 'ternctl sink show'"};
   }
 
   Outcome Retry(const Found& found, const v1::DeadLetterSelection& request,
