@@ -192,11 +192,12 @@ Outcome ReadMergedPage(NodeCalls& node, const std::shared_ptr<const streams::Cat
 
   std::vector<MergeInput> inputs(stream.partitions);
   const auto deadline = ScanClock::now() + Page::kTimeMax;
-  for (std::size_t bytes = 0;;) {
+  for (std::size_t bytes = 0, refills = 0;;) {
     const auto oldest = std::ranges::min_element(inputs, {}, &MergeInput::GetTimeBound);
     if (oldest->GetTimeBound() >= cursor.to_us) break;
-    const bool is_out_of_time =
-        !oldest->has_head && oldest->reply != nullptr && ScanClock::now() > deadline;
+    // The first refill may only find which large record is the oldest. A page that ended there
+    // would leave the cursor where it was.
+    const bool is_out_of_time = !oldest->has_head && refills > 1 && ScanClock::now() > deadline;
     if (std::cmp_equal(response.messages_size(), limit) || bytes >= kExportBytes ||
         is_out_of_time) {
       response.set_next(cursor.Encode());
@@ -204,6 +205,7 @@ Outcome ReadMergedPage(NodeCalls& node, const std::shared_ptr<const streams::Cat
     }
     if (!oldest->has_head) {
       if (!RefillMergeInputs(node, stream, read, cursor, inputs, *oldest)) return TooSlow();
+      ++refills;
       continue;
     }
     const auto partition = static_cast<std::uint32_t>(oldest - inputs.begin());
