@@ -30,8 +30,10 @@ if(NOT TERN_SANITIZE)
   add_test(NAME cluster_sim.streams COMMAND cluster_sim --streams --brief --seeds 301 20)
   add_test(NAME cluster_sim.retention_rolling COMMAND cluster_sim --retention --rolling --brief --seeds 11 6)
   add_test(NAME cluster_sim.lasting_queues COMMAND cluster_sim --streams --lasting --seeds 1 5)
+  add_test(NAME cluster_sim.excluded_joins COMMAND cluster_sim --streams --lasting --seed 104082283)
   add_test(NAME cluster_sim.room_unannounced COMMAND cluster_sim --lasting --fault room-unannounced --seed 1)
-  set_tests_properties(cluster_sim.retention_rolling cluster_sim.lasting_queues PROPERTIES LABELS "unit" TIMEOUT 600)
+  set_tests_properties(cluster_sim.retention_rolling cluster_sim.lasting_queues cluster_sim.excluded_joins
+    PROPERTIES LABELS "unit" TIMEOUT 600)
   add_test(NAME cluster_sim.tenants COMMAND cluster_sim --tenants --presence --seeds 401 10)
   set_tests_properties(cluster_sim.tenants cluster_sim.upgrading cluster_sim.streams cluster_sim.workers_scenarios cluster_sim.workers
     cluster_sim.rolling PROPERTIES LABELS "unit" TIMEOUT 600)
