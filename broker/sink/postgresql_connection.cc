@@ -163,6 +163,7 @@ SqlReply PostgresqlConnection::ConnectFrom(const std::string& url, const std::st
       {"tcp_user_timeout", std::to_string(tcp_timeout_.count())},
       {"keepalives_idle", "60"},
       {"sslpassword", "none"},
+      {"target_session_attrs", "read-write"},
       {"dbname", url},
       {"host", rotate("host")},
       {"hostaddr", rotate("hostaddr")},

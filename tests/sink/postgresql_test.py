@@ -56,6 +56,12 @@ class PostgresqlSink(TargetCase):
             self.assertIn(words, letter[1])
         self.assertEqual(self.count("dead_letters"), len(expected))
 
+    def test_a_read_only_host_is_passed_over(self):
+        standby = self.enterContext(Postgresql(default_transaction_read_only="on"))
+        self.prepare(NUMBERS, url=self.database.url.replace("@", f"@127.0.0.1:{standby.port},"))
+        self.publish(numbers(3))
+        self.assert_numbers(range(3))
+
     def test_default_columns_take_any_bytes(self):
         self.prepare("CREATE DOMAIN blob AS bytea;"
                      "CREATE TABLE readings (time timestamptz, topic text, client_id text, payload blob)", columns=None)

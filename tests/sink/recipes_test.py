@@ -21,6 +21,7 @@ TRAFFIC = [
     ("zigbee2mqtt/door", '{"contact":true,"state":1,"linkquality":120}'),
     ("zigbee2mqtt/door", ""),
     ("zigbee2mqtt/up/lamp", '{"state":"ON","color":{"x":0.3,"y":0.4}}'),
+    ("zigbee2mqtt/up/door", '{"state":true}'),
     ("zigbee2mqtt/up/lamp/set", '{"state":0}'),
     ("zigbee2mqtt/lamp/set", '{"state":"TOGGLE"}'),
     ("zigbee2mqtt/lamp/set/brightness", "100"),
@@ -64,7 +65,7 @@ class Recipes(TargetCase):
         self.publish(TRAFFIC)
         wait_for(lambda: not any(int(sink["lag_messages"]) for sink in list_sinks()), "the sinks to reach the end", 30, 0.05)
         self.assertEqual({sink["name"]: (sink["dead_letters"], sink["written"], sink["skipped"]) for sink in list_sinks()}, {
-            "zigbee-db": ("0", "4", "8"), "zigbee-charts": ("0", "4", "8"), "tasmota-db": ("0", "5", "0"),
+            "zigbee-db": ("0", "5", "8"), "zigbee-charts": ("0", "5", "8"), "tasmota-db": ("0", "5", "0"),
             "tasmota-charts": ("0", "4", "1"), "esphome-db": ("0", "5", "0"), "esphome-charts": ("0", "2", "3")})
         self.assertEqual(self.broker.metric("ternmq_consumer_skipped_total"), 20)
 
@@ -76,7 +77,7 @@ class Recipes(TargetCase):
         self.assertEqual(postgresql.select("SELECT data->>'TempUnit' FROM tasmota WHERE device = 'cellar'"), [("C",), ("C",)])
         self.assertEqual(postgresql.select("SELECT value, state FROM esphome WHERE entity = 'soil' ORDER BY time"),
                          [(None, "nan"), (41.5, "41.5")])
-        self.assertEqual(select_points("temperature", "hall"), [21, 21.5])
+        self.assertEqual(select_points("temperature", '"zigbee2mqtt/hall"'), [21, 21.5])
         self.assertEqual(select_points("AM2301_Temperature", "SENSOR"), [12.5])
         self.assertEqual((select_points("value", "esphome"), select_points("on", "esphome")), ([41.5], [True]))
 
