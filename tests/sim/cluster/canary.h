@@ -1,5 +1,5 @@
-// A client that connects, makes its requests and waits for their acknowledgements. It is not part of
-// the run's story, so the safety checkers do not see it.
+// A client that connects, makes its requests and waits for their acknowledgements. It is not part
+// of the run's story, so the safety checkers do not see it.
 #pragma once
 
 #include <cstddef>
