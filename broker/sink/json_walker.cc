@@ -80,7 +80,7 @@ class JsonWalker::Parser {
   // NOLINTBEGIN(misc-no-recursion): at most kLevelsMax deep
   bool Visit(Element element, std::size_t depth) {
     simdjson::ondemand::value value;
-    if (std::move(element).get(value) != simdjson::SUCCESS) return false;
+    if (element.get(value) != simdjson::SUCCESS) return false;
     std::string_view token = value.raw_json_token();
     if (token.starts_with('"')) {
       if (value.get_string().get(token) != simdjson::SUCCESS) return false;
