@@ -130,6 +130,24 @@ TEST_F(SinkRestore, TheSeekThatEndsAStopCountsWhatTheStreamHasTrimmed) {
   EXPECT_EQ(target.data.rows.size() - backup.rows.size() + lost, 40U);
 }
 
+TEST_F(SinkRestore, TheSeekAfterForgottenRetriesPassesOverNothing) {
+  for (const char* payload : {"!", "a"}) Publish("s/0", payload);
+  RunFor(600);
+  // As after a boot from a snapshot, the cursor is of a generation that the shard never had.
+  ++target.data.cursor->generation;
+  for (const char* payload : {"b", "c"}) Publish("s/0", payload);
+  RunFor(kNoticeMs, 1000);
+  ASSERT_EQ(GetStopCause(), Cause::kRetriesForgotten);
+  EXPECT_THAT(target.data.rows, ElementsAre("a"));
+
+  target.data.DeleteFrom(target.data.cursor->stop.time_us);
+  Seek(4);
+  RunFor(1000);
+  EXPECT_THAT(target.data.rows, ElementsAre("a", "b", "c"));
+  EXPECT_THAT(ReadAll("q.dead"), ElementsAre("!"));
+  EXPECT_EQ(position().lost, 0U);
+}
+
 TEST_F(SinkRestore, ACursorBeyondTheStreamStopsTheSinkUntilASeek) {
   WriteAndBackUp(2);
   const std::uint64_t before_us = ReadWallUs();
