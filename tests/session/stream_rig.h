@@ -18,7 +18,6 @@ class StreamRig : public testing::Test {
   using Texts = std::vector<std::string>;
 
   StreamRig() {
-    wall_offset_us = 1'750'000'000'000'000;
     const streams::Retention retention{streams::kNever, 1U << 30U};
     using Role = streams::Stream::Role;
     defined.last_id = 3;
@@ -134,10 +133,16 @@ class StreamRig : public testing::Test {
     Pass(20);
   }
   static std::uint64_t ReadWallUs() {
-    return static_cast<std::uint64_t>(wall_offset_us) + Rig::ReadClock() * 1000;
+    return static_cast<std::uint64_t>(wall_offset_us) + Rig::ReadClock() / 1000;
   }
 
   static inline std::int64_t wall_offset_us = 0;
+  // The virtual clock runs on from test to test, but each broker starts at the same wall time.
+  struct WallClockReset {
+    WallClockReset() {
+      wall_offset_us = 1'750'000'000'000'000 - static_cast<std::int64_t>(Rig::ReadClock() / 1000);
+    }
+  } wall_clock_reset;
   std::uint64_t calls = 0;
   admission::PressureGauge pressure;
   Rig rig{{.settings = {},

@@ -150,14 +150,12 @@ TEST_F(SinkRestore, TheSeekAfterForgottenRetriesPassesOverNothing) {
 
 TEST_F(SinkRestore, ACursorBeyondTheStreamStopsTheSinkUntilASeek) {
   WriteAndBackUp(2);
-  const std::uint64_t before_us = ReadWallUs();
-  Pass(1000);
-  const std::uint64_t ahead_us = 100 * (ReadWallUs() - before_us);  // The rig's wall clock is fast.
+  constexpr std::uint64_t kAheadUs = 100'000'000;
   // Of release 0.8, and of a time that this broker's clock reaches only in the long run below.
   for (const bool has_sequence : {false, true}) {
     const std::size_t rows = target.data.rows.size();
     target.data.cursor = {target.data.cursor->generation, rows + 3,
-                          has_sequence ? ReadWallUs() + ahead_us : 0};
+                          has_sequence ? ReadWallUs() + kAheadUs : 0};
     RunFor(kNoticeMs, 1000);
     PublishNumbers("s/", 5);
     RunFor(200'000, 10'000);
@@ -214,8 +212,6 @@ TEST_F(SinkRestore, ASeekRevokesDeadLettersOnlyWhenTheSinkResumes) {
 class SinkHistory : public SinkRestore {
  public:
   explicit SinkHistory(std::uint64_t seed) : random_(seed) {
-    wall_offset_us -= static_cast<std::int64_t>(session::Rig::ReadClock() * 1000);
-    wall_offset_us += 1'000'000'000'000;
     settings.retry_max = settings.retry_min;
     RunFor(100);
     backups_.push_back(target.data);
@@ -368,10 +364,14 @@ TEST(SinkHistories, TheBrokerBootsFromASnapshot) {
     SCOPED_TRACE(seed);
     const int before = 5 + static_cast<int>(seed);
     std::optional<SinkHistory> history(std::in_place, first + seed);
-    history->Play(before + 6);
+    history->Play(before);
+    const ScriptedDatabase::Data at_snapshot = history->Leave().data;
+    history->Play(6);
     const SinkHistory::Outside outside = history->Leave();
     history.emplace(first + seed);
     history->Play(before);
+    ASSERT_EQ(history->Leave().data.cursor, at_snapshot.cursor);
+    ASSERT_EQ(history->Leave().data.times_us, at_snapshot.times_us);
     history->BootFromSnapshot(outside);
     if (history->has_given_up) continue;
     history->Play(20);
