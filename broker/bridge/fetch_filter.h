@@ -19,10 +19,12 @@ namespace tern::bridge {
 
 class FetchFilter {
  public:
-  // Of the local retained store, before Begin(). False if it takes no more.
-  bool AddStored(std::string_view topic, std::span<const std::uint8_t> payload) {
-    values_.try_emplace(Hash(topic), Hash(AsText(payload)));
-    return values_.size() < kTopicsMax;
+  static constexpr std::size_t kTopicsMax = 262'144;
+
+  [[nodiscard]] bool is_full() const { return values_.size() >= kTopicsMax; }
+  // Of the local retained store, before Begin().
+  void AddStored(std::string_view topic, std::span<const std::uint8_t> payload) {
+    if (!is_full()) values_.try_emplace(Hash(topic), Hash(AsText(payload)));
   }
   // SUBSCRIBE is sent.
   void Begin(std::uint64_t now_ms) { end_ms_ = now_ms + kFirstValueMs; }
@@ -41,14 +43,13 @@ class FetchFilter {
     }
     // The fetched values come after the queue.
     if (has_begun) end_ms_ = now_ms + kFirstValueMs;
-    if (values_.size() < kTopicsMax) values_[Hash(topic)] = value;
+    if (!is_full()) values_[Hash(topic)] = value;
     return false;
   }
 
  private:
   using Values = std::unordered_map<std::uint64_t, std::uint64_t>;
 
-  static constexpr std::size_t kTopicsMax = 262'144;
   // No broker says when its retained values end.
   static constexpr std::uint64_t kFirstValueMs = 5000;
   static constexpr std::uint64_t kQuietMs = 2000;

@@ -75,8 +75,26 @@ bool InRelay::IsUnchangedValue(const mqtt::Publish& publish, std::string_view lo
   for (const std::uint32_t id : publish.subscription_ids) {
     if (id == terms.subscription_id) may_be_queued = false;
   }
-  return fetch_filter_.IsUnchanged(local_topic, publish.payload, may_be_queued,
-                                   context_.sessions.now_ms());
+  if (!fetch_filter_.IsUnchanged(local_topic, publish.payload, may_be_queued,
+                                 context_.sessions.now_ms())) {
+    CheckFetchRoom();
+    return false;
+  }
+  context_.monitor.unchanged_values.Add();
+  if (!std::exchange(has_logged_unchanged_, true)) {
+    log::Info("bridge does not publish fetched retained values that are unchanged",
+              {{"bridge", context_.monitor.name()}, {"topic", local_topic}});
+  }
+  return true;
+}
+
+bool InRelay::CheckFetchRoom() {
+  if (!fetch_filter_.is_full()) return true;
+  if (std::exchange(has_logged_overflow_, true)) return false;
+  context_.monitor.fetch_overflows.Add();
+  log::Warn("bridge has too many retained topics to compare, and publishes the rest again",
+            {{"bridge", context_.monitor.name()}, {"limit", FetchFilter::kTopicsMax}});
+  return false;
 }
 
 // A value with our mark was sent by this bridge, which it shows even after a restart.

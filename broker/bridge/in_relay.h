@@ -53,6 +53,8 @@ class InRelay {
   // Whether the first value of a two-way topic on this connection has come since the last call.
   [[nodiscard]] bool TakeMergeProgress() { return std::exchange(merge_progress_, false); }
   [[nodiscard]] FetchFilter& fetch_filter() { return fetch_filter_; }
+  // Whether that has room. If not, it counts and logs that once.
+  bool CheckFetchRoom();
 
  private:
   // Acknowledgements go out in the order of their publishes [MQTT-4.6.0-2].
@@ -76,6 +78,8 @@ class InRelay {
   bool merging_ = false;
   bool merge_progress_ = false;
   FetchFilter fetch_filter_;
+  bool has_logged_unchanged_ = false;
+  bool has_logged_overflow_ = false;
   Failure blockage_;
   std::string topic_buffer_;
   std::string reverse_topic_buffer_;

@@ -42,14 +42,12 @@ void Link::ScanRetained(std::string_view cursor) {
 void Link::OnRetainedPage(std::span<const session::MessageRef> messages,
                           const std::optional<std::string>& next) {
   if (unscanned_.empty()) return;
-  bool has_room = true;
   for (const session::MessageRef& message : messages) {
     const std::string_view topic = message->view().topic;
-    has_room = in_.fetch_filter().AddStored(
-        context_.tenant.empty() ? topic : tenancy::SplitTopic(topic).local,
-        message->view().payload);
+    in_.fetch_filter().AddStored(context_.tenant.empty() ? topic : tenancy::SplitTopic(topic).local,
+                                 message->view().payload);
   }
-  if (!has_room) {
+  if (!in_.CheckFetchRoom()) {
     unscanned_.clear();
   } else if (!next) {
     unscanned_.pop_back();

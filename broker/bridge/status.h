@@ -69,6 +69,8 @@ class Monitor {
   FlowCounters out;  // to the remote broker
   FlowCounters in;
   Counter connects;          // accepted by the remote broker
+  Counter unchanged_values;  // withheld by the FetchFilter
+  Counter fetch_overflows;   // connections at which it was full
   Gauge definition_differs;  // 1 while the running node has another definition than this one
   std::atomic<std::uint64_t> running_definition{0};  // its hash, as last seen
 

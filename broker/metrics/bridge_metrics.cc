@@ -47,6 +47,13 @@ void AddBridgeMonitorMetrics(admin::Metrics& metrics, const bridge::Monitor& mon
   metrics.AddCounter("ternmq_bridge_failures_total",
                      "Failed connection attempts and lost connections of a bridge.", labels,
                      MakeConstantReader(status.failures));
+  metrics.AddCounter(
+      "ternmq_bridge_retained_unchanged_total",
+      "Fetched retained values that a bridge did not publish, because this broker had them.",
+      labels, MakeConstantReader(monitor.unchanged_values.Value()));
+  metrics.AddCounter("ternmq_bridge_retained_overflows_total",
+                     "Connections at which a bridge had more retained topics than it can compare.",
+                     labels, MakeConstantReader(monitor.fetch_overflows.Value()));
   AddBridgeFlowMetrics(metrics, monitor.name(), "out", monitor.out);
   AddBridgeFlowMetrics(metrics, monitor.name(), "in", monitor.in);
 }

@@ -165,6 +165,8 @@ class RetainedTest(BridgeCase):
         self.assertEqual(sorted(reader.read_payloads(7)), [b"1"] * 5 + [b"2", b"3"])
         self.publish(remote, "in/same", b"1", b"end", retain=True)
         self.assertEqual(reader.read_payloads(2), [b"1", b"end"])
+        self.assertEqual(local.metric("ternmq_bridge_retained_unchanged_total"), 2)
+        self.assertEqual(local.log().count("fetched retained values that are unchanged"), 1)
 
 
 @needs_mosquitto
