@@ -111,10 +111,14 @@ std::optional<std::string> InfluxdbLines::Configure(const config::SinkInfluxdb& 
   for (const auto& [name, text] : settings.fields) {
     if (name != kAllKeys) continue;
     if (auto problem = templates_.Add(text)) return "fields.*: " + *problem;
+    if (text.find("{payload") == std::string::npos && text.find("{property/") == std::string::npos)
+      return R"(fields.*: expected a JSON object, such as "{payload}" or "{payload/values}")";
     flattener_.emplace();
   }
   if (auto problem = ConfigureTypes(settings)) return "types." + *problem;
   const std::string_view time = settings.time.empty() ? "{time}" : std::string_view(settings.time);
+  if (time.find('{') == std::string_view::npos)
+    return R"(time: needs a placeholder, such as "{payload/ts}")";
   if (auto problem = templates_.Add(time, FindType(types_, "time"))) return "time: " + *problem;
   return std::nullopt;
 }
@@ -127,7 +131,8 @@ std::optional<std::string> InfluxdbLines::ConfigureTypes(const config::SinkInflu
       if (!IsUnixTime(FindType(types_, name))) return "time: expected unix_s, unix_ms or unix_us";
     } else if (name == kAllKeys) {
       return name + ": name a single field";
-    } else if (!flattener_ && !field_names_.contains(name)) {
+    } else if (!field_names_.contains(name) &&
+               (!flattener_ || tag_names_.contains(name) || IsReservedKey(name))) {
       return name + ": influxdb.fields has no such field";
     }
   }
@@ -151,15 +156,16 @@ std::optional<std::string> InfluxdbLines::AddKeys(const config::SinkMapping& map
 std::optional<Refusal> InfluxdbLines::Append(std::string& out, const Item& item) {
   if (auto refusal = templates_.Render(item)) return refusal;
   auto value = templates_.values().begin();
-  if (auto problem = CheckMeasurement(value->text)) return Refusal{"the measurement " + *problem};
-  AppendBackslashed<',', ' '>(out, value->text);
+  const std::string_view measurement = ReplaceNul(*value, converted_);
+  if (auto problem = CheckMeasurement(measurement)) return Refusal{"the measurement " + *problem};
+  AppendBackslashed<',', ' '>(out, measurement);
   for (const std::string& key : tag_keys_) {
-    if ((++value)->text.empty()) continue;
-    if (auto problem = CheckUnquoted(value->text))
-      return Refusal{"the tag " + key + ' ' + *problem};
+    const std::string_view tag = ReplaceNul(*++value, converted_);
+    if (tag.empty()) continue;
+    if (auto problem = CheckUnquoted(tag)) return Refusal{"the tag " + key + ' ' + *problem};
     out += ',';
     out += key;
-    AppendBackslashed<',', '=', ' '>(out += '=', value->text);
+    AppendBackslashed<',', '=', ' '>(out += '=', tag);
   }
   const std::size_t without_fields = (out += ' ').size();
   for (const std::string& key : field_keys_) {

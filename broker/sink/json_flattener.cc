@@ -22,7 +22,8 @@ void JsonFlattener::OnOpen(bool is_array) {
 void JsonFlattener::OnKey(std::string_view name) {
   name_.resize(prefixes_.back());
   if (prefixes_.size() > 1) name_ += '_';
-  name_ += name.substr(0, kNameBytesMax + 1);
+  std::string buffer;
+  name_ += ReplaceNul({Value::Kind::kText, name.substr(0, kNameBytesMax + 1)}, buffer);
 }
 
 void JsonFlattener::OnScalar(Value::Kind kind, std::string_view text) {

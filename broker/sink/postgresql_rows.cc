@@ -49,6 +49,19 @@ void AppendCopyBytes(std::string& out, std::string_view bytes) {
   }
 }
 
+// jsonb refuses the escape of U+0000.
+void AppendCopyJsonb(std::string& out, std::string_view json) {
+  constexpr std::string_view kNul = "\\u0000";
+  std::size_t copied = 0;
+  for (auto at = json.find('\\'); at != std::string_view::npos; at = json.find('\\', at + 2)) {
+    if (!json.substr(at).starts_with(kNul)) continue;
+    AppendCopyText(out, json.substr(copied, at - copied));
+    out += "\uFFFD";
+    copied = at + kNul.size();
+  }
+  AppendCopyText(out, json.substr(copied));
+}
+
 // PostgreSQL would read its digits as a year, a month and a day.
 bool LooksLikeUnixTime(std::string_view text) {
   constexpr double kLongestDate = 99'999'999;
@@ -115,21 +128,23 @@ std::optional<Refusal> PostgresqlRows::Add(const Item& item) {
   return std::nullopt;
 }
 
-const char* PostgresqlRows::AppendField(Type type, const Value& value, const Item& item) {
+const char* PostgresqlRows::AppendField(Type type, Value value, const Item& item) {
   const bool is_time = value.kind == Value::Kind::kTime;
+  const bool is_json = type == Type::kJson || type == Type::kJsonb;
+  if (type != Type::kBytea) value.text = ReplaceNul(value, without_nul_);
   if (value.is_absent()) {
     data_ += kCopyNull;
   } else if (type == Type::kBytea) {
     AppendCopyBytes(data_, value.text);
-  } else if (is_time && type != Type::kJson) {
+  } else if (is_time && !is_json) {
     data_ += type == Type::kNumber ? std::string_view(std::to_string(value.time_us)) : value.text;
   } else if (!mqtt::ValidUtf8String(value.text)) {
     return " has a NUL byte or is not UTF-8, which only a bytea column can store";
   } else if (type == Type::kTime && LooksLikeUnixTime(value.text)) {
     return " is a number; give it the type unix_s, unix_ms or unix_us in postgresql.types";
-  } else if (type == Type::kJson) {
+  } else if (is_json) {
     const std::optional<std::string> json = ConvertToJson(value, item);
-    AppendCopyText(data_, json ? *json : value.text);
+    (type == Type::kJsonb ? AppendCopyJsonb : AppendCopyText)(data_, json ? *json : value.text);
   } else {
     AppendCopyText(data_, value.text);
   }

@@ -14,7 +14,7 @@ namespace tern::sink {
 
 class PostgresqlRows {
  public:
-  enum class Type : std::uint8_t { kOther, kBytea, kJson, kNumber, kTime };
+  enum class Type : std::uint8_t { kOther, kBytea, kJson, kJsonb, kNumber, kTime };
   struct Column {
     std::string name;
     std::string text = {};  // the template
@@ -40,7 +40,7 @@ class PostgresqlRows {
 
  private:
   // Returns what is wrong with the value.
-  [[nodiscard]] const char* AppendField(Type type, const Value& value, const Item& item);
+  [[nodiscard]] const char* AppendField(Type type, Value value, const Item& item);
   // Nothing if the value's text is JSON already.
   [[nodiscard]] std::optional<std::string> ConvertToJson(const Value& value, const Item& item);
 
@@ -48,6 +48,7 @@ class PostgresqlRows {
   Templates templates_;
   JsonWalker validator_;
   std::string data_;
+  std::string without_nul_;
   std::uint32_t count_ = 0;
   bool is_numbered_ = false;
   bool has_retry_ = false;

@@ -36,7 +36,8 @@ bool IsSqlTableName(std::string_view name) {
 PostgresqlRows::Type ClassifySqlType(std::string_view output) {
   using Type = PostgresqlRows::Type;
   if (output == "byteaout") return Type::kBytea;
-  if (output == "json_out" || output == "jsonb_out") return Type::kJson;
+  if (output == "json_out") return Type::kJson;
+  if (output == "jsonb_out") return Type::kJsonb;
   if (output == "int8out" || output == "numeric_out" || output == "float8out") return Type::kNumber;
   if (output.starts_with("timestamp") || output == "date_out") return Type::kTime;
   return Type::kOther;

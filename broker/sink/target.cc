@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/auth/access_rule.h"
+#include "broker/mqtt/filter_overlap.h"
 #include "broker/mqtt/topic.h"
 #include "broker/tenancy/names.h"
 
@@ -40,11 +42,18 @@ std::unique_ptr<Target> MakeTarget(const config::Sink& settings,
 }
 
 std::optional<std::string> CheckTargetSettings(const config::Sink& settings) {
+  const std::string& taken = settings.source.filter;
   for (const std::string& filter : settings.exclude) {
     if (const char* rule = mqtt::TopicFilterRule(filter))
       return "exclude: \"" + filter + "\" is not a topic filter: " + rule;
+    if (auth::Covers(filter, taken.empty() ? "#" : std::string_view(taken)))
+      return "exclude: \"" + filter + "\" would skip every message";
+    if (!taken.empty() && !mqtt::FiltersOverlap(filter, taken))
+      return "exclude: \"" + filter + "\" matches no topic of the sink's filter";
   }
   const std::string_view name = NameTarget(settings);
+  if (name == "http" && settings.if_missing == config::SinkIfMissing::kSkip)
+    return "if_missing: has no effect, because http takes no placeholders";
   if (name == "postgresql") return CheckPostgresqlSettings(settings.postgresql);
   if (name == "http") return CheckHttpSettings(settings.http);
   if (name == "influxdb") return CheckInfluxdbSettings(settings.influxdb);

@@ -56,8 +56,17 @@ std::optional<std::string> Templates::Add(std::string_view text, ValueType type)
     parts.push_back(std::move(*part));
     text.remove_prefix(end + 1);
   }
+  if (parts.size() == 1 && !CanConvert(parts[0], type))
+    return std::string(whole) + " never has the type " + std::string(NameType(type));
   templates_.push_back({std::move(parts), type, std::string(whole)});
   return std::nullopt;
+}
+
+bool Templates::CanConvert(Part& part, ValueType type) const {
+  const bool has_fixed_form = part.source == Source::kLiteral || part.source == Source::kTime ||
+                              part.source == Source::kRetain || part.source == Source::kId;
+  std::string buffer;
+  return !has_fixed_form || Convert(Evaluate(part, {}), type, buffer).has_value();
 }
 
 std::optional<Templates::Part> Templates::ParsePlaceholder(std::string_view name) {

@@ -65,6 +65,8 @@ class Templates {
 
   std::optional<Part> ParsePlaceholder(std::string_view name);
   Value Evaluate(Part& part, const Item& item) const;
+  // False if no message gives it a value of this type.
+  [[nodiscard]] bool CanConvert(Part& part, ValueType type) const;
 
   std::vector<Template> templates_;
   std::vector<Value> values_;

@@ -41,4 +41,13 @@ void AppendJsonString(std::string& out, std::string_view text) {
   out.append(text, copied) += '"';
 }
 
+std::string_view ReplaceNul(const Value& value, std::string& buffer) {
+  if (value.kind != Value::Kind::kText || value.text.find('\0') == std::string_view::npos)
+    return value.text;
+  buffer.clear();
+  for (const char& each : value.text)
+    buffer += each == '\0' ? "\uFFFD" : std::string_view(&each, 1);
+  return buffer;
+}
+
 }  // namespace tern::sink

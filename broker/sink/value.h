@@ -40,4 +40,8 @@ void AppendRfc3339(std::string& out, std::uint64_t time_us);
 // Quotes and escapes `text`, which is UTF-8.
 void AppendJsonString(std::string& out, std::string_view text);
 
+// A JSON string may contain U+0000, which databases take in no text. It becomes U+FFFD, in
+// `buffer`. Other kinds than kText stay as they are.
+[[nodiscard]] std::string_view ReplaceNul(const Value& value, std::string& buffer);
+
 }  // namespace tern::sink

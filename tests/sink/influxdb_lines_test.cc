@@ -44,6 +44,9 @@ TEST_F(SinkInfluxdbLines, KeysStayData) {
   for (const char* payload : {R"({"a\nm": 1})", R"({"a\\": 1})", R"({"": 1})", R"({"\"": 1})"}) {
     EXPECT_TRUE(Format(payload).starts_with("!the name of a field")) << payload;
   }
+  settings.tags = {{"z", "{payload/z}"}};
+  settings.fields = {{"*", "{payload/all}"}};
+  EXPECT_EQ(Format(R"({"z": "\u0000", "all": {"k\u0000": 1}})"), "z=\uFFFD k\uFFFD=1 7000\n");
 }
 
 TEST_F(SinkInfluxdbLines, AMessageHasALimitedNumberOfFields) {
@@ -86,6 +89,15 @@ TEST_F(SinkInfluxdbLines, ProblemsNameTheKey) {
     settings.types = {type};
     EXPECT_TRUE(Format("1").starts_with("types." + type.first + ": ")) << type.first;
   }
+  settings.tags = {{"room", "{1}"}};
+  settings.types = {{"room", "text"}};
+  settings.time = "ts";
+  settings.fields = {{"*", "{topic}"}};
+  EXPECT_TRUE(Format("1").starts_with("fields.*: "));
+  settings.fields = {{"*", "{payload}"}};
+  EXPECT_TRUE(Format("1").starts_with("types.room: "));
+  settings.types.clear();
+  EXPECT_TRUE(Format("1").starts_with("time: "));
 }
 
 }  // namespace

@@ -38,11 +38,13 @@ class Influx(TargetCase):
         good, bad = [{**plain, "first": text, "last": text} for text in texts], []
         for key, pattern in (("tag", r"\\([, =]|$)"), ("_name", r"\\|^[#\t]")):
             for text in texts:
-                (bad if re.search(rf"[\n\0]|#!~#|{pattern}", text) else good).append({**plain, key: text})
+                (bad if re.search(rf"\n|#!~#|{pattern}", text) else good).append({**plain, key: text})
         self.publish([json.dumps(each) for each in bad + good])
         self.assertEqual([json.loads(payload) for payload, _ in self.read_dead_letters(len(bad))], bad)
         self.wait_for_written(len(good))
         rows = sorted(database.select("SELECT * FROM /.*/"), key=lambda row: row["time"])
+        for each in good:
+            each.update({key: each[key].replace("\0", "\ufffd") for key in ("tag", "_name")})
         self.assertEqual([{key: row.get(key) for key in plain} for row in rows], good)
 
     def test_failures_cost_only_time_and_repeats_are_invisible_G12(self):

@@ -38,6 +38,12 @@ TRAFFIC = [
     ("garden/binary_sensor/rain/state", "ON"),
     ("garden/light/porch/state", '{"state":"OFF"}'),
     ("garden/sensor/soil/state", "41.5"),
+    ("garden/climate/shed/current_temperature/state", "8.5"),
+    ("garden/climate/shed/mode/state", "heat"),
+    ("garden/climate/shed/mode/command", "off"),
+    ("garden/climate/shed/preset/state", ""),
+    ("garden/cover/gate/position/state", "100"),
+    ("garden/fan/vent/oscillation/state", "oscillate_on"),
 ]
 
 
@@ -50,13 +56,16 @@ class Recipes(TargetCase):
     def test_each_firmware_is_stored_in_each_database(self):
         postgresql, influxdb = self.enterContext(Postgresql()), self.enterContext(Influxdb())
         postgresql.query("".join(list_blocks("sql")))
-        sinks = []
+        sinks, streams = [], {}
         for block in list_blocks("yaml"):
             self.assertLessEqual(block.count("\n"), 15)
             block = block.replace("postgresql://ternmq@localhost/plant", postgresql.url)
-            sinks += yaml.safe_load(block.replace("http://localhost:8086/write?db=plant", influxdb.url))["sinks"]
+            recipe = yaml.safe_load(block.replace("http://localhost:8086/write?db=plant", influxdb.url))
+            sinks += recipe["sinks"]
+            for stream in recipe.get("streams", []):
+                self.assertEqual(streams.setdefault(stream["name"], stream), stream)
         self.assertEqual(len(sinks), 6)
-        self.broker = self.enterContext(BrokerProcess({"sinks": sinks}))
+        self.broker = self.enterContext(BrokerProcess({"sinks": sinks, "streams": list(streams.values())}))
 
         def list_sinks():
             return ask(self.broker, "GET", "/sinks")[1]["sinks"]
@@ -66,8 +75,8 @@ class Recipes(TargetCase):
         wait_for(lambda: not any(int(sink["lag_messages"]) for sink in list_sinks()), "the sinks to reach the end", 30, 0.05)
         self.assertEqual({sink["name"]: (sink["dead_letters"], sink["written"], sink["skipped"]) for sink in list_sinks()}, {
             "zigbee-db": ("0", "5", "8"), "zigbee-charts": ("0", "5", "8"), "tasmota-db": ("0", "5", "0"),
-            "tasmota-charts": ("0", "4", "1"), "esphome-db": ("0", "5", "0"), "esphome-charts": ("0", "2", "3")})
-        self.assertEqual(self.broker.metric("ternmq_consumer_skipped_total"), 20)
+            "tasmota-charts": ("0", "4", "1"), "esphome-db": ("0", "10", "0"), "esphome-charts": ("0", "10", "0")})
+        self.assertEqual(self.broker.metric("ternmq_consumer_skipped_total"), 17)
 
         def select_points(field, measurement):
             return [row[field] for row in influxdb.select(f'SELECT "{field}" FROM {measurement}')]
@@ -79,7 +88,9 @@ class Recipes(TargetCase):
                          [(None, "nan"), (41.5, "41.5")])
         self.assertEqual(select_points("temperature", '"zigbee2mqtt/hall"'), [21, 21.5])
         self.assertEqual(select_points("AM2301_Temperature", "SENSOR"), [12.5])
-        self.assertEqual((select_points("value", "esphome"), select_points("on", "esphome")), ([41.5], [True]))
+        self.assertEqual((select_points("value", "esphome"), select_points("on", "esphome")), ([41.5, 8.5, 100], [True]))
+        self.assertEqual(select_points("state", "esphome WHERE attribute = 'mode'"), ["heat"])
+        self.assertEqual(postgresql.select("SELECT entity, value FROM esphome WHERE attribute = 'position'"), [("gate", 100)])
 
 
 if __name__ == "__main__":

@@ -217,6 +217,7 @@ TEST(SinkPostgresqlSettings, ProblemsNameTheKeyAndNoPassword) {
   }
   expect_problem("types.topic", &Settings::types, config::SinkMapping{{"topic", "string"}});
   expect_problem("types.other", &Settings::types, config::SinkMapping{{"other", "text"}});
+  expect_problem("columns.time", &Settings::types, config::SinkMapping{{"time", "float"}});
   expect_problem("upsert", &Settings::upsert, std::vector<std::string>{"other"});
   for (const char* name : {"", "a.", ".a", "a.b.c", "{1}"}) {
     expect_problem("table", &Settings::table, name);
@@ -224,6 +225,20 @@ TEST(SinkPostgresqlSettings, ProblemsNameTheKeyAndNoPassword) {
   }
   expect_problem("password_file", &Settings::password_file, "/dev/null");
   expect_problem("columns.a", &Settings::columns, config::SinkMapping{{"a", "{x}"}});
+}
+
+TEST(SinkSettings, SkippingMustLeaveSomeMessagesAndCanApply) {
+  config::Sink settings;
+  settings.source.filter = "a/+/#";
+  settings.http.url = "http://localhost/";
+  for (const char* filter : {"#", "a/#", "+/+/#", "b/#", "a", "a/#/b"}) {
+    settings.exclude = {"a/b", filter};
+    EXPECT_TRUE(CheckTargetSettings(settings).value_or("").starts_with("exclude: ")) << filter;
+  }
+  settings.exclude = {"+/b/#", "a/+"};
+  EXPECT_EQ(CheckTargetSettings(settings), std::nullopt);
+  settings.if_missing = config::SinkIfMissing::kSkip;
+  EXPECT_TRUE(CheckTargetSettings(settings).value_or("").starts_with("if_missing: "));
 }
 
 TEST_F(SinkTemplate, OnlyATenantsSinkRendersLocalNames) {
