@@ -29,12 +29,28 @@ bool IsRewoundToCursor(const PositionFacts& facts) {
          facts.cursor->stop.cause == Stop::Cause::kNone;
 }
 
-PositionStep MakeStore(const PositionFacts& facts) {
+// The cursor's place in the stream is `found`. What it has passed beyond that is no longer there.
+Cursor::Orphans AddOrphans(const Cursor& cursor, const streams::Position& found) {
+  if (cursor.offset <= found.offset) return cursor.orphans;
+  return {found.offset, cursor.orphans.count + cursor.offset - found.offset};
+}
+
+// The operator deletes the rows from a seek's time on, which may include the orphans.
+Cursor::Orphans FindOrphansAfterSeek(const PositionFacts& facts) {
+  const Cursor old = facts.cursor.value_or(Cursor());
+  if (old.stop.cause == Stop::Cause::kTargetAhead ||
+      old.stop.cause == Stop::Cause::kRetriesForgotten) {
+    return AddOrphans(old, facts.found);
+  }
+  return facts.found.offset > old.orphans.offset ? old.orphans : Cursor::Orphans();
+}
+
+PositionStep MakeStore(const PositionFacts& facts, Cursor::Orphans orphans) {
   const Cursor old = facts.cursor.value_or(Cursor());
   return {
       StepKind::kStore,
       {facts.GetGeneration(), facts.found.offset, facts.found.time_us, facts.status.dead_letters,
-       std::min(old.retried_offset, facts.found.offset), old.retried_us}};
+       std::min(old.retried_offset, facts.found.offset), old.retried_us, Stop(), orphans}};
 }
 
 // The earliest time from which the cursor's generation may have had other dead letters.
@@ -68,14 +84,14 @@ bool WouldSeekPassStop(const PositionFacts& facts) {
 PositionStep DecideSeek(const PositionFacts& facts) {
   if (WouldSeekPassStop(facts)) {
     const Cursor& old = *facts.cursor;
-    return {
-        StepKind::kRelease,
-        {facts.GetGeneration(), old.offset, old.sequence_us, old.dead_letters, 0, old.retried_us}};
+    return {StepKind::kRelease,
+            {facts.GetGeneration(), old.offset, old.sequence_us, old.dead_letters, 0,
+             old.retried_us, Stop(), old.orphans}};
   }
   // The operator has chosen the start for the table as it was then.
   const bool is_overtaken = facts.cursor && facts.cursor->stop.cause == Stop::Cause::kNone &&
                             facts.cursor->mark() < facts.status.sink.history.cursor;
-  if (!is_overtaken || facts.is_seek_fresh) return MakeStore(facts);
+  if (!is_overtaken || facts.is_seek_fresh) return MakeStore(facts, FindOrphansAfterSeek(facts));
   const std::optional<std::uint64_t> fork_us = FindForkTime(facts, *facts.cursor);
   return MakeStop(
       facts, *facts.cursor,
@@ -128,7 +144,8 @@ PositionStep DecidePosition(const PositionFacts& facts) {
   if (!facts.cursor) return {StepKind::kWait};
   if (facts.cursor->stop.cause != Stop::Cause::kNone)
     return MakeStop(facts, *facts.cursor, facts.cursor->stop);
-  return IsRewoundToCursor(facts) ? MakeStore(facts) : FollowCursor(facts, *facts.cursor);
+  if (IsRewoundToCursor(facts)) return MakeStore(facts, AddOrphans(*facts.cursor, facts.found));
+  return FollowCursor(facts, *facts.cursor);
 }
 
 std::string ExplainStop(const Stop& stop) {
@@ -145,9 +162,9 @@ std::string ExplainStop(const Stop& stop) {
              " or, if 'ternctl stream show' has a later oldest message, to that time; delete the "
              "rows from the time that you chose, and resume it";
     case Stop::Cause::kRetriesForgotten:
-      return "the broker went back in time, so look for each dead letter in the table before you "
-             "retry it; pause the sink, seek to " +
-             time + ", delete the rows from that time on, and resume it";
+      return std::string(kDeadLettersUncertain) +
+             "; discard those that are, pause the sink, seek to " + time +
+             ", delete the rows from that time on, and resume it";
     default:
       return "the database is ahead of the stream, as after a boot from a snapshot, and new "
              "messages cannot be told from written ones; correct the clock, pause the sink, seek "

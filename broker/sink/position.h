@@ -42,6 +42,13 @@ struct Cursor {
   // deletes for it are chosen by their original time.
   std::uint64_t retried_us = 0;
   Stop stop = {};
+  // The records that only the target has, because the broker has gone back to before them.
+  struct Orphans {
+    std::uint64_t offset = 0;  // of the stream's first record after them
+    std::uint64_t count = 0;
+
+    bool operator==(const Orphans&) const = default;
+  } orphans = {};
 
   [[nodiscard]] streams::SinkMark mark() const { return {generation, offset}; }
   bool operator==(const Cursor&) const = default;
@@ -83,6 +90,9 @@ struct PositionStep {
 
 // What has happened, and what the operator should do.
 [[nodiscard]] std::string ExplainStop(const Stop& stop);
+// How it begins for Stop::Cause::kRetriesForgotten.
+inline constexpr std::string_view kDeadLettersUncertain =
+    "the broker went back in time, so its dead letters may already be in the table";
 inline constexpr std::string_view kCursorMissing =
     "the database has no position for this sink, as during a restore, and the sink waits for it; "
     "if no restore is running, pause the sink, seek to where the table ends, and resume it";

@@ -13,14 +13,15 @@ namespace {
 
 using CursorRow = std::pair<std::uint64_t, std::uint64_t>;  // generation, next_offset
 
-constexpr std::array<std::string_view, 4> kCursorSuffixes = {":sequence", ":dead_letters",
-                                                             ":retried", ":stop"};
+constexpr std::array<std::string_view, 5> kCursorSuffixes = {":sequence", ":dead_letters",
+                                                             ":retried", ":stop", ":orphans"};
 
 std::array<CursorRow, kCursorSuffixes.size()> ListFurtherRows(const Cursor& cursor) {
   return {{{cursor.offset, cursor.sequence_us},
            {0, cursor.dead_letters},
            {cursor.retried_offset, cursor.retried_us},
-           {cursor.stop.time_us, static_cast<std::uint64_t>(cursor.stop.cause)}}};
+           {cursor.stop.time_us, static_cast<std::uint64_t>(cursor.stop.cause)},
+           {cursor.orphans.offset, cursor.orphans.count}}};
 }
 
 bool ParseSqlNumber(const std::string& text, std::uint64_t& number) {
@@ -73,6 +74,7 @@ bool PostgresqlCursors::Parse(const SqlReply& reply, const CursorKey& key,
   const auto [stop_us, cause] = get(3);
   if (cause > static_cast<std::uint64_t>(Stop::Cause::kLast)) return false;
   cursor->stop = {static_cast<Stop::Cause>(cause), stop_us};
+  cursor->orphans = {get(4).first, get(4).second};
   return true;
 }
 

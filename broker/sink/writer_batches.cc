@@ -85,7 +85,9 @@ void Writer::WriteBatch(Partition& partition) {
         next.time_us,
         partition.facts.status.dead_letters,
         batch.retried_end ? batch.retried_end->offset : to.retried_offset,
-        batch.retried_end ? batch.retried_end->time_us : to.retried_us};
+        batch.retried_end ? batch.retried_end->time_us : to.retried_us,
+        Stop(),
+        to.orphans};
   if (batch.count != 0 || from) {
     const Result result =
         environment_.target.Write({{stream_id_, partition.state.partition}, from, to, [&] {

@@ -97,6 +97,7 @@ void Writer::LogProgress(Partition& partition) {
     advance.skipped = counts.skipped;
     advance.cursor = facts.cursor.value_or(Cursor()).mark();
     advance.has_revoked = counts.has_revoked;
+    advance.orphans = facts.cursor.value_or(Cursor()).orphans.count;
   }
   Call(partition, partition.advance_call, advance);
 }

@@ -173,6 +173,9 @@ struct AdvanceSink {
   std::uint64_t skipped = 0;
   SinkMark cursor = {};      // the target's, if it keeps one
   bool has_revoked = false;  // RevokeCopies is done from `next_offset` on
+  // As the cursor counts them; a decrease is a loss. Not sent to other nodes, which refuse the
+  // call.
+  std::uint64_t orphans = 0;
 };
 
 // Appends records of the partition, with their reasons, to a sink's dead letters. Reply: as for
@@ -311,6 +314,7 @@ struct QueueStatus {
   std::uint64_t lost = 0;
   std::uint64_t dead_letters = 0;
   SinkPosition sink = {};
+  std::uint64_t newly_lost = 0;  // of `lost`, under this leader; not sent to other nodes
 };
 
 struct Reply {

@@ -33,6 +33,8 @@ TEST(SinkFormat, Entries) {
   ExpectEntry(replica::AdvanceSinkEntry{{key, 4, 5, 6}}, 28, U32{4}, U64{5}, U64{6});
   ExpectEntry(replica::AdvanceSinkEntry{{key, 4, 5, 6, 7, {8, 9}, true}}, 28, U32{4}, U64{5},
               U64{6}, U64{7}, U64{8}, U64{9}, U8{1});
+  ExpectEntry(replica::AdvanceSinkEntry{{key, 4, 5, 6, 7, {8, 9}, true, 10}}, 28, U32{4}, U64{5},
+              U64{6}, U64{7}, U64{8}, U64{9}, U8{1}, U64{10});
   ExpectEntry(replica::RewindSinkEntry{{key, 4, 5, 6, {7, 8}, 9, true}, 10}, 31, U32{4}, U64{5},
               U64{6}, U64{7}, U64{8}, U64{9}, U8{1}, U32{10});
   ExpectEntry(replica::NoteSinkEntry{key, 4, {5, 6, 7}}, 32, U64{4}, U32{5}, U64{6}, U64{7});

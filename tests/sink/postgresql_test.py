@@ -10,6 +10,7 @@ import tempfile
 from pathlib import Path
 
 from target_case import SECRET, TargetCase, main, numbers, wait_for
+from support.admin_port import ask
 from support.certificates import Authority
 from support.postgresql import Postgresql
 from support.programs import Program
@@ -79,6 +80,15 @@ class PostgresqlSink(TargetCase):
         self.publish([payload])
         self.assert_rows("SELECT extract(epoch FROM at) * 1000000 = us, n::text, ok, gone, name, list, raw FROM readings",
                          [(True, "0.10000000000000000001", False, None, '"x', ['"x', 2], json.loads(payload))])
+
+    def test_an_escaped_nul_is_replaced_where_it_cannot_be_stored(self):
+        self.prepare("CREATE TABLE readings (t text, b bytea, part jsonb, whole jsonb, raw json)",
+                     {"t": "{payload/s}", "b": "{payload/s}", "part": "{payload/s}", "whole": "{payload}", "raw": "{payload}"})
+        payload = json.dumps({"s": "a\0\0", "\0": "\\u0000\\\0"})
+        self.publish([payload])
+        text = "a\ufffd\ufffd"
+        self.assert_rows("SELECT t, b, part, whole, raw::text FROM readings",
+                         [(text, "\\x610000", text, {"s": text, "\ufffd": "\\u0000\\\ufffd"}, payload)])
 
     def test_text_stays_data(self):
         table, topic = '"My Plant"."it\'s ""a\\ table"', "in/'); DROP TABLE x; --\\"
@@ -300,6 +310,7 @@ class PostgresqlSink(TargetCase):
         self.publish(["1"])
         self.assert_numbers([1])
         self.call("POST", "/pause", {})
+        dump = self.database.dump()
         self.publish(["2"])
         self.broker.stop()
         shutil.copytree(self.broker.data_dir, self.folder / "snapshot")
@@ -315,6 +326,28 @@ class PostgresqlSink(TargetCase):
         self.call("POST", "/resume", {})
         self.assert_numbers(range(1, 11))
         self.assertEqual(self.count("lost"), 1)
+        wait_for(lambda: "consumer_losing" in self.broker.get("/api/v1/problems")[1], "the problem", DEADLINE_S, 0.2)
+        self.broker.stop()
+        self.database.query(dump)
+        self.broker.start_again().await_ready()
+        self.publish(["11"])
+        self.assert_numbers([1, 2, *range(5, 12)])
+        self.assertEqual(self.count("lost"), 1 + 3)
+
+    def test_dead_letters_that_may_be_in_the_table_are_not_retried(self):
+        self.prepare(NUMBERS)
+        self.publish(["bad", "1"])
+        self.assert_numbers([1])
+        self.database.query("UPDATE ternmq_offsets SET generation = generation + 1 WHERE stream_id !~ ':'")
+        self.publish(["2"])
+        self.wait_for_error("may already be in the table")
+        self.assertEqual(ask(self.broker, "POST", "/sinks/out/retry", {})[0], 409)
+        self.call("POST", "/pause", {})
+        self.assertEqual(ask(self.broker, "POST", "/sinks/out/retry", {})[0], 409)
+        self.call("POST", "/seek", {"start": "latest"})
+        self.call("POST", "/resume", {})
+        self.assert_numbers([1, 2])
+        self.call("POST", "/retry", {})
 
     def test_a_stop_is_a_problem_and_outlasts_a_restart(self):
         self.prepare(NUMBERS)

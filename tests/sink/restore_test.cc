@@ -243,8 +243,9 @@ class SinkHistory : public SinkRestore {
     ScriptedDatabase::Data data;
     std::uint64_t wall_us;
     int published;
+    std::vector<ScriptedDatabase::Data> backups;
   };
-  Outside Leave() { return {target.data, ReadWallUs(), published}; }
+  Outside Leave() { return {target.data, ReadWallUs(), published, backups_}; }
   void BootFromSnapshot(const Outside& outside) {
     // Whatever the lost broker alone had is not owed, but nothing may be there twice.
     is_rolled_back_ = true;
@@ -253,7 +254,10 @@ class SinkHistory : public SinkRestore {
     wall_offset_us += static_cast<std::int64_t>(outside.wall_us - ReadWallUs()) + 60'000'000;
     published = outside.published;
     target.data = outside.data;
-    backups_.clear();
+    backups_ = outside.backups;
+    for (const std::string& row : target.data.rows) {
+      if (std::ranges::count(messages_, row) == 0) orphans_.push_back(row);
+    }
     Restart();
     PublishSome();
     Settle();
@@ -273,7 +277,8 @@ class SinkHistory : public SinkRestore {
       ++missing;
       EXPECT_TRUE(dead_letters_lost_ && i < lost_from_) << messages_[i] << " is missing";
     }
-    EXPECT_GE(position().lost, missing);
+    for (const std::string& row : orphans_) missing_orphans += 1 - rows.count(row);
+    EXPECT_GE(position().lost, missing + missing_orphans);
     EXPECT_TRUE(is_rolled_back_ || position().lost == 0);
     EXPECT_THAT(ReadAll("q.dead"), IsEmpty());
   }
@@ -281,6 +286,7 @@ class SinkHistory : public SinkRestore {
   // The operator could not tell what the table lacks; the sink has rightly stopped.
   bool has_given_up = false;
   std::set<Cause> stops;
+  std::size_t missing_orphans = 0;
 
  private:
   void TestBody() override {}
@@ -338,6 +344,7 @@ class SinkHistory : public SinkRestore {
 
   std::mt19937_64 random_;
   std::vector<std::string> messages_;
+  std::vector<std::string> orphans_;  // Only the table had them when the broker booted.
   std::vector<ScriptedDatabase::Data> backups_;
   bool is_rolled_back_ = false;
   bool dead_letters_lost_ = false;
@@ -360,6 +367,7 @@ TEST(SinkHistories, RestoresSeeksRetriesAndCrashesInAnyOrder) {
 TEST(SinkHistories, TheBrokerBootsFromASnapshot) {
   const std::uint64_t first = TestSeed();
   int finished = 0;
+  std::size_t missing_orphans = 0;
   for (std::uint64_t seed = 0; seed < 25 && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
     const int before = 5 + static_cast<int>(seed);
@@ -377,8 +385,10 @@ TEST(SinkHistories, TheBrokerBootsFromASnapshot) {
     history->Play(20);
     history->Finish();
     ++finished;
+    missing_orphans += history->missing_orphans;
   }
   EXPECT_GT(finished, 5);
+  EXPECT_GT(missing_orphans, 0U);
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "broker/admin/streams/stream_calls.h"
 #include "broker/admin/streams/stream_status.h"
 #include "broker/session/stream_subscriptions.h"
+#include "broker/sink/position.h"
 #include "broker/streams/subscription.h"
 
 namespace tern::admin {
@@ -120,6 +121,12 @@ class SinkService {
 
   Outcome Retry(const Found& found, const v1::DeadLetterSelection& request,
                 v1::RetryQueueResponse& response) {
+    // The error also shows a stop while the sink is paused.
+    const v1::SinkInfo info = ShowSink({found.catalog}, FetchReports(), found.sink);
+    for (const v1::SinkPartition& row : info.partitions()) {
+      if (!row.last_error().starts_with(sink::kDeadLettersUncertain)) continue;
+      return {Outcome::Kind::kConflict, "nothing was retried: " + row.last_error()};
+    }
     return RetryDeadLetters(node_, found.catalog, found.sink, request, response);
   }
 

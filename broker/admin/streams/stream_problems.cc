@@ -26,7 +26,7 @@ bool StreamProblems::TrackLosses(const StreamStatus& status, const streams::Queu
        at != status.queues.end() && at->first.id == queue.id; ++at) {
     const auto& [key, part] = *at;
     // The count is replicated, so what a new leader finds there is no news, except in a new queue.
-    Loss loss{queue.id > last_id_ ? 0 : part.lost};
+    Loss loss{queue.id > last_id_ ? 0 : part.lost - part.newly_lost};
     if (const auto known = before.find(key); known != before.end()) loss = known->second;
     if (part.lost > loss.count) loss = {part.lost, status.now_us + kRecentEventUs};
     losses_[key] = loss;

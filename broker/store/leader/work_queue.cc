@@ -291,6 +291,11 @@ void WorkQueue::ProposeDeadLetters() {
                     ListPageOfOffsets(progress_.buried.begin(), progress_.buried.end()));
 }
 
+std::uint64_t WorkQueue::CountLost() const {
+  const QueuePosition* const position = context_.state->streams().FindQueue(key_);
+  return position == nullptr ? 0 : position->lost;
+}
+
 streams::QueueStatus WorkQueue::Describe() const {
   const QueuePosition& position = *context_.state->streams().FindQueue(key_);
   const std::uint64_t end = log().end().offset;
@@ -302,7 +307,8 @@ streams::QueueStatus WorkQueue::Describe() const {
                               .finished = position.finished,
                               .lost = position.lost,
                               .dead_letters = position.dead_letters,
-                              .sink = position.sink};
+                              .sink = position.sink,
+                              .newly_lost = position.lost - inherited_lost_};
   if (progress_.sink_record) {
     status.oldest_time_us = EstimateTimeUs(context_, *progress_.sink_record);
   }

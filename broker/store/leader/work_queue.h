@@ -149,6 +149,9 @@ class WorkQueue {
   std::pair<std::uint64_t, std::uint64_t> seen_range_;  // of the log, at the last run
   std::int64_t deadline_ms_ = 0;
   std::int64_t next_warning_ms_ = 0;
+
+  [[nodiscard]] std::uint64_t CountLost() const;
+  const std::uint64_t inherited_lost_ = CountLost();
 };
 
 }  // namespace tern::replica

@@ -99,6 +99,7 @@ void Read(FieldReader& in, PositionsEntry& entry) {
 void Write(FieldWriter& out, const AdvanceSinkEntry& entry) {
   PutFields(out, entry.key, entry.generation, entry.next_offset, entry.written);
   if (HasExtension(entry)) PutFields(out, entry.skipped, entry.cursor, entry.has_revoked);
+  if (entry.orphans != 0) PutFields(out, entry.orphans);
 }
 
 void Read(FieldReader& in, AdvanceSinkEntry& entry) {
@@ -107,6 +108,9 @@ void Read(FieldReader& in, AdvanceSinkEntry& entry) {
   if (in.left() == 0) return;
   GetFields(in, entry.skipped, entry.cursor, entry.has_revoked);
   in.Demand(HasExtension(entry));
+  if (in.left() == 0) return;
+  GetFields(in, entry.orphans);
+  in.Demand(entry.orphans != 0);
 }
 
 void Write(FieldWriter& out, const RemoveRecordsEntry& entry) {

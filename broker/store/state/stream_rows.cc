@@ -40,6 +40,7 @@ std::string_view EncodeQueueRow(FieldWriter& out, const QueuePosition& queue) {
                      queue.next_offset, queue.ListJobs(), queue.finished, queue.lost,
                      queue.dead_letters, queue.sink);
   if (is_extended) streams::PutField(out, queue.sink.history);
+  if (queue.orphans != 0) streams::PutField(out, queue.orphans);
   return out.text();
 }
 
@@ -121,6 +122,7 @@ Status StreamState::LoadRow(std::string_view key, std::string_view value) {
     streams::GetFields(in, queue.stream, queue.next_offset, jobs, queue.finished, queue.lost,
                        queue.dead_letters, queue.sink);
     if (version == kExtendedStreamRowVersion) streams::GetField(in, queue.sink.history);
+    if (queue.sink.has_history() && in.left() != 0) streams::GetField(in, queue.orphans);
     for (const streams::Job& job : jobs) queue.jobs[job.offset] = job.failures;
   } else if (key.starts_with(kReaderRow) && key.size() > 9) {
     streams::GetField(in, readers_[{SessionId(partition.id), std::string(key.substr(9))}].position);
@@ -146,6 +148,7 @@ void StreamState::AddTo(StateHash& hash) const {
                              queue.GetOldestNeeded(), queue.finished, queue.lost,
                              queue.dead_letters, queue.sink));
     if (queue.sink.has_history()) hash.Add(EncodeStreamRow(out, queue.sink.history));
+    if (queue.orphans != 0) hash.Add(queue.orphans);
   }
   if (uncounted_ms_) hash.Add(*uncounted_ms_);
   if (!readers_.empty()) hash.Add(readers_.size());

@@ -32,6 +32,7 @@ struct QueuePosition {
   std::uint64_t lost = 0;
   std::uint64_t dead_letters = 0;
   streams::SinkPosition sink = {};
+  std::uint64_t orphans = 0;  // records that only a sink's target has, as last seen
   bool is_dirty = true;
 
   [[nodiscard]] std::uint64_t GetOldestNeeded(std::uint64_t from = 0) const {

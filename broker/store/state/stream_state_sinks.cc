@@ -77,7 +77,11 @@ void StreamState::Apply(const AdvanceSinkEntry& entry) {
   queue.next_offset = next;
   queue.finished += entry.written;
   sink.history.skipped += entry.skipped;
-  if (entry.cursor.generation != 0) sink.history.cursor = entry.cursor;
+  if (entry.cursor.generation != 0) {
+    sink.history.cursor = entry.cursor;
+    queue.lost += queue.orphans - std::min(queue.orphans, entry.orphans);
+    queue.orphans = entry.orphans;
+  }
   if (entry.has_revoked) sink.history.unrevoked_end = std::min(sink.history.unrevoked_end, next);
   queue.is_dirty = true;
 }
