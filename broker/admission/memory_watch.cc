@@ -72,12 +72,14 @@ MemoryWatch::MemoryWatch(net::Loop& home, std::uint64_t budget_bytes, PressureGa
       timer_(*this) {}
 
 void MemoryWatch::Begin() {
+  gauge_.budget_bytes.Set(static_cast<std::int64_t>(budget_bytes()));
   home_.ArmAfter(timer_, kPeriodMs);
 }
 
 void MemoryWatch::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
   const std::uint64_t used = memory_.used_bytes();
   used_bytes_.Set(static_cast<std::int64_t>(used));
+  gauge_.budget_bytes.Set(static_cast<std::int64_t>(budget_bytes()));
   const Pressure level = LevelAt(used, budget_bytes(), gauge_.level());
   if (level != gauge_.level()) Enter(level, used);
   if (UpdateReclaim(used, now_ms) || IsReleaseDue(used, now_ms)) {

@@ -29,6 +29,8 @@ class PressureGauge {
     reclaim_bytes_.store(bytes, std::memory_order_relaxed);
   }
 
+  Gauge budget_bytes;  // written by the watch; 0: none
+
   // Written by the store.
   Gauge log_bytes;       // Raft log in memory
   Gauge backlog_bytes;   // queued messages and their index: what subscribers can free

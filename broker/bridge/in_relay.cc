@@ -168,6 +168,9 @@ Failure InRelay::OnLocalAck(const mqtt::Ack& ack) {
   } else if (ack.reason == mqtt::Reason::kTopicNameInvalid) {
     context_.RecordDrop(context_.monitor.in, Drop::kInvalid, topic,
                         "the tenant is unknown, or cannot have this topic");
+  } else if (ack.reason == mqtt::Reason::kQuotaExceeded && WouldBlockOtherTenants(topic)) {
+    context_.RecordDrop(context_.monitor.in, Drop::kRefused, topic,
+                        "its tenant has no room, and the bridge also serves others");
   } else if (mqtt::IsError(ack.reason)) {
     Block(topic, ack.reason);
     return std::nullopt;
@@ -175,6 +178,28 @@ Failure InRelay::OnLocalAck(const mqtt::Ack& ack) {
   unacknowledged_.front().done = true;
   SendDueAcks();
   return std::nullopt;
+}
+
+// A message that waits at the remote broker holds up all later ones (G13).
+bool InRelay::WouldBlockOtherTenants(std::string_view remote_topic) {
+  session::Sessions& sessions = context_.sessions;
+  if (!context_.tenant.empty() || !sessions.gate().has_tenants() || sessions.disk_full()) {
+    return false;
+  }
+  topic_buffer_.clear();
+  const std::string_view topic = context_.topics.ToLocal(remote_topic, topic_buffer_).value_or("");
+  const std::string_view tenant = tenancy::SplitTopic(topic).tenant;
+  const auto catalog = sessions.publisher().GetCatalog();
+  std::vector<const streams::Stream*> matched;
+  catalog->Match(topic, matched);
+  const auto is_full_for_all = [&](const streams::Stream* stream) {
+    return stream->is_global() && catalog->IsFull({stream->id, stream->PartitionOf(topic)});
+  };
+  const auto serves_others = [tenant](const std::string& filter) {
+    return tenancy::SplitTopic(filter).tenant != tenant;
+  };
+  return !tenant.empty() && std::ranges::none_of(matched, is_full_for_all) &&
+         std::ranges::any_of(context_.topics.ListIncomingFilters(), serves_others);
 }
 
 void InRelay::Block(std::string_view topic, mqtt::Reason reason) {

@@ -68,6 +68,7 @@ class InRelay {
   [[nodiscard]] bool MergeValue(const mqtt::Publish& publish, std::string_view local_topic,
                                 bool is_loop);
   [[nodiscard]] bool IsUnchangedValue(const mqtt::Publish& publish, std::string_view local_topic);
+  [[nodiscard]] bool WouldBlockOtherTenants(std::string_view remote_topic);
   void Block(std::string_view topic, mqtt::Reason reason);
   [[nodiscard]] Failure Track(const mqtt::Publish& publish, bool done);
   void SendDueAcks();

@@ -89,6 +89,9 @@ class Connection {
   }
   void AppendShared(SharedBytes bytes);
   [[nodiscard]] std::size_t output_bytes() const noexcept { return output_.pending_bytes(); }
+  [[nodiscard]] std::size_t EstimateOutputMemory() const noexcept {
+    return output_.EstimateMemory();
+  }
   // Above the high-water mark: do not add what can wait; OnDrained() follows.
   [[nodiscard]] bool congested() const noexcept { return (state_ & kCongested) != 0; }
 
@@ -131,6 +134,10 @@ class Connection {
   // Bytes that were read and that the handler has not consumed.
   [[nodiscard]] std::span<const std::uint8_t> undelivered_input() const noexcept {
     return partial_ == nullptr ? std::span<const std::uint8_t>() : partial_->bytes();
+  }
+  // The size of the unit that those bytes begin, if the handler has told it.
+  [[nodiscard]] std::size_t awaited_unit_bytes() const noexcept {
+    return partial_ == nullptr ? 0 : partial_->unit_bytes();
   }
   // Polls the socket and reads once, ahead of the next turn. A task from another thread can
   // overtake input that arrived before it. Not for calls from the handler's OnBytes().

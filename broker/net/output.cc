@@ -56,6 +56,17 @@ std::size_t ConsumeFrom(Chunk& chunk, std::size_t n) noexcept {
 
 }  // namespace
 
+std::size_t Output::EstimateMemory() const noexcept {
+  std::size_t bytes = 0;
+  for (Chunk* chunk = head_; chunk != nullptr; chunk = chunk->next) {
+    bytes += chunk->end - chunk->begin;
+    for (std::uint32_t i = chunk->next_splice; i < SpliceCount(*chunk); ++i) {
+      bytes += SpliceAt(*chunk, i).bytes.EstimateMemory();
+    }
+  }
+  return bytes;
+}
+
 void Output::Grow(std::size_t n) {
   // A connection that fills a chunk gets a larger one next: fewer pieces per write.
   std::size_t wanted = 0;

@@ -51,6 +51,8 @@ class Output {
 
   // Bytes not yet sent, referred ones included.
   [[nodiscard]] std::size_t pending_bytes() const noexcept { return pending_bytes_; }
+  // The same, but only its part of those that it shares with others.
+  [[nodiscard]] std::size_t EstimateMemory() const noexcept;
   [[nodiscard]] bool empty() const noexcept { return pending_bytes_ == 0; }
 
   // Describes the first unsent bytes in order. Returns how many entries were filled. They are

@@ -156,6 +156,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
     environment.door = &entrance_;
     environment.handoff_bytes_max = memory.handoff_bytes;
     environment.publish_bytes_max = memory.publish_bytes / count;
+    environment.reactors = count;
     environment.stream_page_bytes = memory.stream_page_bytes / count;
     environment.resumed_clients_max =
         std::max<std::size_t>(environment.resumed_clients_max, memory.resumed_clients / count);

@@ -32,6 +32,7 @@ tern_library(tern_session
     outbound.cc
     outbound_replay.cc
     outbound_streams.cc
+    outbound_tenants.cc
     outbox.cc
     presence.cc
     publisher.cc
@@ -45,6 +46,7 @@ tern_library(tern_session
     stream_jobs.cc
     stream_router.cc
     stream_subscriptions.cc
+    tenant_memory.cc
     tenant_meter.cc
     topic_counters.cc
     trace.cc

@@ -87,6 +87,7 @@ net::InputResult Client::OnBytes(net::Connection& connection, std::span<const st
     }
   }
   if (outbound_.streams() != nullptr) PumpStreams();
+  if (bytes.size() + result.next_unit_bytes >= TenantMemory::kWatchedBytesMin) WatchMemory();
   if (state_ == State::kClosed || state_ == State::kEnding) result.consumed = bytes.size();
   // Keep alive counts whole packets, so that bytes that drip do not hold a connection open. A large
   // packet may take its time: whoever sends one cannot send a PINGREQ meanwhile.

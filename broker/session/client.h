@@ -77,6 +77,13 @@ class Client final : public net::Handler, private net::TimerOwner {
   [[nodiscard]] TenantMeter* meter() const noexcept {
     return mount() == nullptr ? nullptr : mount()->quotas().meter;
   }
+  // See TenantMemory.
+  void WatchMemory() {
+    if (meter() == nullptr || std::exchange(mount()->quotas().is_watched, true)) return;
+    meter()->memory().Watch(handle());
+  }
+  [[nodiscard]] ClientMemory MeasureMemory();
+  void Evict();
   // See TenantMeter::PayForPublish().
   void OnRateTurn(const tenancy::Tokens& allowance);
   // It has sent DISCONNECT or was sent away, and its end needs no further call.
@@ -235,6 +242,7 @@ class Client final : public net::Handler, private net::TimerOwner {
   // Calls `then`, at once or later, unless the client ends first. QuotaUse::room has the result.
   void ReserveRoom(tenancy::Quota quota, std::size_t count, const std::function<void()>& then);
   void ReleaseRoom();
+  [[nodiscard]] bool ReserveFilter(std::string_view text);
   void ReserveThenClaim();
   void LimitClaim(ClaimRequest& request) const;
   // Refuses the client if its claim needed room that it did not get.

@@ -11,6 +11,12 @@
 #include "broker/session/sessions.h"
 
 namespace tern::session {
+namespace {
+
+constexpr const char* kNoMemoryForText =
+    "the tenant's long filters, wills and client identifiers have used up its share of memory";
+
+}  // namespace
 
 void Client::AttachMeter() {
   if (tenant().empty() || meter() != nullptr) return;
@@ -26,6 +32,7 @@ void Client::ReleaseRoom() {
   meter()->Settle(tenancy::kConnections, use.room[tenancy::kConnections],
                   std::exchange(use.is_counted, false) ? -1 : 0, false);
   meter()->Settle(tenancy::kSessions, use.room[tenancy::kSessions], 0, claimed_);
+  use.text_bytes = 0;
   SettleSubscriptions();
 }
 
@@ -53,14 +60,21 @@ void Client::ReserveThenClaim() {
   AttachMeter();
   if (meter() == nullptr) return Claim();
   // A will cannot be rejected when it fires. Small ones pass, or devices could not come to consume.
-  constexpr std::size_t kSmallWillBytes = 1024;
-  if (has_will_ && connecting_->will->message->cost() > sizeof(StoredMessage) + kSmallWillBytes) {
+  const std::uint64_t will_bytes =
+      has_will_ ? tenancy::WeighWill(connecting_->will->message->view()) : 0;
+  if (will_bytes != 0) {
     const mqtt::MessageView& will = connecting_->will->message->view();
     if (sessions_.IsTenantFull(will.topic) && tenancy::NeedsStorage(will)) {
       meter()->Count(tenancy::figure::kRejected + tenancy::kStoredBytes);
       return Refuse(mqtt::Reason::kQuotaExceeded, tenancy::kTenantIsFull,
                     "tenants.max_stored_bytes");
     }
+  }
+  // After the claim, the will counts in its shard.
+  QuotaUse& use = mount()->quotas();
+  use.text_bytes = tenancy::WeighText(client_id().size());
+  if (!meter()->ReserveText(use, use.text_bytes + will_bytes)) {
+    return Refuse(mqtt::Reason::kQuotaExceeded, kNoMemoryForText, "node.memory");
   }
   ReserveRoom(tenancy::kConnections, 1, [this] {
     ReserveRoom(tenancy::kSessions, terms_.session_expiry_s > 0 ? 1 : 0, [this] { Claim(); });
@@ -76,6 +90,7 @@ void Client::LimitClaim(ClaimRequest& request) const {
 void Client::SettleClaim(const ClaimAnswer& answer) {
   QuotaUse& use = mount()->quotas();
   use.is_counted = !answer.is_refused();
+  meter()->SettleText(use);
   meter()->Settle(tenancy::kConnections, use.room[tenancy::kConnections], use.is_counted ? 1 : 0,
                   false);
   meter()->Settle(tenancy::kSessions, use.room[tenancy::kSessions], 0,
@@ -92,6 +107,19 @@ void Client::SettleClaim(const ClaimAnswer& answer) {
 }
 
 // ---- Subscriptions ----------------------------------------------------------------------------
+
+bool Client::ReserveFilter(std::string_view text) {
+  const std::uint64_t bytes = meter() == nullptr ? 0 : tenancy::WeighFilter(text);
+  if (bytes == 0) return true;
+  if (sessions_.IsTenantFull(tenancy::QualifyTopic(tenant(), "#"))) {
+    meter()->Count(tenancy::figure::kRejected + tenancy::kStoredBytes);
+    pending_ack_->why = "cannot store a long filter: the tenant has reached max_stored_bytes";
+    return false;
+  }
+  if (meter()->ReserveText(mount()->quotas(), bytes)) return true;
+  pending_ack_->why = kNoMemoryForText;
+  return false;
+}
 
 void Client::ReserveThenSubscribe(std::vector<Subscription> accepted) {
   const auto wanted =
@@ -117,6 +145,7 @@ bool Client::LacksRoomFor(const Subscription& subscription) const {
 void Client::SettleSubscriptions(std::span<const mqtt::Reason> codes) {
   if (meter() == nullptr) return;
   QuotaUse& use = mount()->quotas();
+  meter()->SettleText(use);
   const auto count =
       static_cast<std::uint32_t>(subscriptions_ == nullptr ? 0 : subscriptions_->size());
   meter()->Settle(tenancy::kSubscriptions, use.room[tenancy::kSubscriptions],
@@ -126,6 +155,25 @@ void Client::SettleSubscriptions(std::span<const mqtt::Reason> codes) {
   pending_ack_->why = "the tenant has reached its quota of subscriptions";
   meter()->Count(tenancy::figure::kRejected + tenancy::kSubscriptions,
                  static_cast<std::uint64_t>(refused));
+}
+
+// ---- Memory -----------------------------------------------------------------------------------
+
+ClientMemory Client::MeasureMemory() {
+  ClientMemory memory = outbound_.MeasureMemory();
+  const std::size_t input = connection_.undelivered_input().size() + inbound_.CountAliasBytes();
+  memory.bytes += input;
+  memory.is_idle =
+      memory.is_idle && input + connection_.awaited_unit_bytes() < TenantMemory::kWatchedBytesMin;
+  return memory;
+}
+
+void Client::Evict() {
+  Close(mqtt::Reason::kQuotaExceeded,
+        "the tenant has used up its share of memory, and this client held the most",
+        net::CloseCause::kSlowConsumer, "node.memory");
+  // It would keep its output while it lingers.
+  if (connection_.congested()) connection_.CloseNow(net::CloseCause::kSlowConsumer);
 }
 
 // ---- Rates ------------------------------------------------------------------------------------

@@ -68,6 +68,9 @@ void Client::Subscribe(const mqtt::Subscribe& subscribe, std::span<const Reason>
     Subscription subscription =
         MakeSubscription(wanted, QualifySubscription(wanted.filter), subscribe.subscription_id,
                          max_qos(), terms_.bridge);
+    if (refused == Reason::kSuccess && !ReserveFilter(subscription.text)) {
+      refused = Reason::kQuotaExceeded;
+    }
     if (refused == Reason::kSuccess && streams::MayNameStream(subscription.text)) {
       refused = PrepareStreamSubscription(subscribe, subscription);
     }
@@ -177,6 +180,9 @@ Reason Client::SubscribeEphemeral(const Subscription& subscription) {
   const auto added = subscriptions_->Add(subscription);
   if (mqtt::IsError(added.reason)) return added.reason;
   if (!added.existed) sessions_.counters().subscriptions.Add();
+  if (!added.existed && meter() != nullptr) {
+    mount()->quotas().text_bytes += tenancy::WeighFilter(subscription.text);
+  }
   const RetainHandling handling = subscription.options.retain_handling;
   const bool wants_retained = handling == RetainHandling::kSend ||
                               (handling == RetainHandling::kSendIfNew && !added.existed);
@@ -253,6 +259,9 @@ void Client::Unsubscribe(const mqtt::Unsubscribe& unsubscribe, std::size_t code_
   std::vector<Reason> codes;
   for (const std::string_view filter : filters) {
     codes.push_back(UnsubscribeEphemeral(filter));
+    if (codes.back() == Reason::kSuccess && meter() != nullptr) {
+      mount()->quotas().text_bytes -= tenancy::WeighFilter(filter);
+    }
   }
   SettleSubscriptions();
   FinishUnsubscribe(codes);

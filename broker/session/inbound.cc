@@ -120,6 +120,12 @@ std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
                      publish.qos == QoS::k0 ? nullptr : tenancy::kTenantIsFull};
   }
   if (const auto drop = sessions().publisher().CheckStreams(topic, publish.qos)) [[unlikely]] {
+    if (drop == DropReason::kTenantFull) {
+      sessions().store().GetLedger()->RecordExceededShare(
+          tenancy::SplitTopic(topic).tenant, tenancy::Resource::kGlobalStream, sessions().now_ms());
+      return Rejection{Reason::kQuotaExceeded, DropReason::kStreamFull,
+                       "cannot store the message: the tenant has used up its share of a stream"};
+    }
     if (drop != DropReason::kStreamFull) return Rejection{Reason::kNotAuthorized, *drop, nullptr};
     return Rejection{Reason::kQuotaExceeded, *drop, "cannot store the message: a stream is full"};
   }

@@ -101,6 +101,9 @@ class Inbound {
   [[nodiscard]] const PostponedClose* postponed_close() const noexcept {
     return kept_ == nullptr ? nullptr : kept_->postponed_close.get();
   }
+  [[nodiscard]] std::size_t CountAliasBytes() const {
+    return kept_ == nullptr ? 0 : kept_->aliases.CountBytes();
+  }
 
   // Publishes wait for hooks (inbound_hooks.cc). idle() does not count them.
   [[nodiscard]] bool holds() const noexcept;

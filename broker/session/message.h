@@ -76,6 +76,11 @@ class MessageRef {
     if (message_ != nullptr) tern::Prefetch(&message_->holders_, sizeof(message_->holders_));
   }
 
+  // This holder's part of the message's cost().
+  [[nodiscard]] std::size_t EstimateMemory() const noexcept {
+    const SharedBytes& shared = message_->shared_payload_;
+    return (message_->size_ + shared.EstimateMemory()) / message_->holders_;
+  }
   [[nodiscard]] bool is_unique() const noexcept { return message_->holders_ == 1; }
   [[nodiscard]] const StoredMessage* operator->() const noexcept { return message_; }
   [[nodiscard]] const StoredMessage* get() const noexcept { return message_; }

@@ -422,6 +422,10 @@ void Outbound::Write(Publication& publication, QoS qos, bool duplicate, bool ret
     const std::size_t shared_bytes =
         frame->whole.empty() ? publication.message().payload.size() : 0;
     meter->CountMessage(tenancy::figure::kSent, bytes.size() + shared_bytes);
+    if (connection_.output_bytes() >= TenantMemory::kWatchedBytesMin ||
+        (state_ != nullptr && state_->owed.size() > 2)) {
+      owner().WatchMemory();
+    }
   }
   if (sessions_.tracer().on()) [[unlikely]] {
     mqtt::MessageView message = publication.message();
@@ -495,7 +499,7 @@ Forecast Outbound::ForecastDelivery(QoS qos) const {
 void Outbound::Enqueue(Publication& publication, const Grant& grant) {
   const MessageRef& message = publication.stored();
   const bool live_qos0 = grant.qos == QoS::k0 && !grant.patient;
-  if (!live_qos0 && !MakeRoom(message->cost())) {
+  if (!live_qos0 && !MakeRoom(message->view().topic, message->cost())) {
     Drop(DropReason::kQueueFull, publication.message(), publication.origin().client_hash);
     return;
   }
@@ -525,7 +529,12 @@ void Outbound::Push(Queued queued, std::size_t ahead_of) {
   }
   sessions_.counters().queued.Add(1);
   sessions_.counters().queued_bytes.Add(static_cast<std::int64_t>(cost));
-  if (state_->queue == nullptr) state_->queue = std::make_unique<std::deque<Queued>>();
+  if (state_->queue == nullptr) state_->queue = std::make_unique<Queue>();
+  if (mount_ != nullptr) {
+    owner().WatchMemory();
+  } else if (!queued.live_qos0) {
+    state_->queue->tenants.Add(queued.message->view().topic, {1, cost});
+  }
   if (sessions_.tracer().on() && !queued.is_release) [[unlikely]]
     Trace(TraceStep::kQueued, queued);
   auto& queue = *state_->queue;
@@ -554,6 +563,8 @@ void Outbound::Uncount(const Queued& queued) {
   if (queued.live_qos0) {
     --state_->waiting_qos0;
     state_->waiting_qos0_bytes -= static_cast<std::uint32_t>(cost);
+  } else if (mount_ == nullptr && !idle()) {
+    state_->queue->tenants.Add(queued.message->view().topic, -tenancy::Amount{1, cost});
   }
   sessions_.counters().queued.Add(-1);
   sessions_.counters().queued_bytes.Add(-static_cast<std::int64_t>(cost));
@@ -588,7 +599,11 @@ bool Outbound::IsQueueFull(std::size_t cost) const {
          (messages >= settings.max_queued_messages || bytes + cost > settings.max_queued_bytes);
 }
 
-bool Outbound::MakeRoom(std::size_t cost) {
+bool Outbound::MakeRoom(std::string_view topic, std::size_t cost) {
+  if (mount_ == nullptr && tenancy::HasPrefix(topic) &&
+      !MakeRoomInShare(tenancy::SplitTopic(topic).tenant, cost)) {
+    return false;
+  }
   const config::Mqtt& settings = sessions_.settings();
   if (IsQueueFull(cost)) RemoveExpired();
   while (IsQueueFull(cost)) {

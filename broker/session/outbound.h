@@ -130,6 +130,8 @@ class Outbound {
   [[nodiscard]] const Traffic& traffic() const noexcept { return traffic_; }
   // Of a durable session, only for QoS 0; its other messages are the store's to queue.
   [[nodiscard]] Forecast ForecastDelivery(mqtt::QoS qos) const;
+  // Removes expired messages first.
+  [[nodiscard]] ClientMemory MeasureMemory();
   // Counts a message that comes to nothing, and tells whoever traces it.
   void Drop(DropReason reason, const mqtt::MessageView& message, std::uint32_t publisher = 0);
 
@@ -168,6 +170,9 @@ class Outbound {
     bool live_qos0 = false;   // counts against kWaitingQos0BytesMax, not the queue's limits
     bool is_release = false;  // no message, but a PUBREL that is owed from an earlier connection
   };
+  struct Queue : std::deque<Queued> {
+    tenancy::Holdings tenants;  // of a global client
+  };
   struct InflightOwed {
     std::uint64_t sequence;
     Owed owed;  // without a message once it is acknowledged
@@ -179,8 +184,8 @@ class Outbound {
         : inflight(range), window(initial_window) {}
 
     [[no_unique_address]] Inflight inflight;
-    SendWindow window;                          // of an ephemeral session
-    std::unique_ptr<std::deque<Queued>> queue;  // null while nothing waits
+    SendWindow window;             // of an ephemeral session
+    std::unique_ptr<Queue> queue;  // null while nothing waits
     std::vector<InflightOwed> owed;
     std::unique_ptr<SubscriberDrops> drops;
     std::unique_ptr<StreamSubscriptions> streams;
@@ -237,7 +242,10 @@ class Outbound {
   Queued Pop(std::size_t position = 0);
   void Uncount(const Queued& queued);
   [[nodiscard]] bool IsQueueFull(std::size_t cost) const;
-  [[nodiscard]] bool MakeRoom(std::size_t cost);
+  [[nodiscard]] bool MakeRoom(std::string_view topic, std::size_t cost);
+  // Of a global client's queue (outbound_tenants.cc).
+  [[nodiscard]] bool ExceedsShare(std::string_view tenant, std::size_t cost) const;
+  [[nodiscard]] bool MakeRoomInShare(std::string_view tenant, std::size_t cost);
   void RemoveExpired();
   void ForgetOwed(std::uint64_t sequence);
   void Finish(std::uint64_t sequence, mqtt::Reason reason);

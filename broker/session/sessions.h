@@ -100,6 +100,7 @@ class Sessions final : public net::HandlerFactory,
     std::function<bool()> is_drained = nullptr;    // null on a single node
     std::size_t history_clients = 2048;
     std::uint64_t stream_page_bytes = std::uint64_t{64} << 20U;  // see PageBudget
+    std::size_t reactors = 1;                                    // of the node
     bool requires_tenant = false;                                // tenancy.required
     bool expects_tenants = false;  // the configuration mentions them, though none may exist yet
     // Null without tenancy.auto_create. Does not block. Calls `done` once, on any thread, when the
@@ -287,6 +288,11 @@ class Sessions final : public net::HandlerFactory,
     ledger_->Refresh(full_tenants_);
     return full_tenants_.Contains(topic);
   }
+  // Of the node; UINT64_MAX: none.
+  [[nodiscard]] std::uint64_t GetMemoryBudget() const noexcept;
+  // What the clients of all tenants may hold on this reactor, and what they do; see TenantMemory.
+  [[nodiscard]] std::uint64_t GetTenantMemoryLimit() const noexcept;
+  [[nodiscard]] std::uint64_t& tenant_memory_bytes() noexcept { return tenant_memory_bytes_; }
   // Null if there is no such tenant. The caller must count something in it, or retain it.
   [[nodiscard]] TenantMeter* FindMeter(std::string_view tenant);
   // Another loop is behind with what this one gave it: publishers should wait.
@@ -352,6 +358,7 @@ class Sessions final : public net::HandlerFactory,
   Store* store_ = nullptr;
   tenancy::Ledger* ledger_ = nullptr;
   tenancy::FullTenants full_tenants_;
+  std::uint64_t tenant_memory_bytes_ = 0;
   TenantMeter::Table meters_;
   Unanswered::Totals unanswered_;  // outlives the clients
   PageBudget page_budget_{environment_.stream_page_bytes, environment_.pressure};  // likewise

@@ -21,6 +21,18 @@ bool Sessions::IsMemoryFull() const noexcept {
          environment_.pressure->level() == admission::Pressure::kFull;
 }
 
+std::uint64_t Sessions::GetMemoryBudget() const noexcept {
+  const admission::PressureGauge* const pressure = environment_.pressure;
+  const std::int64_t bytes = pressure == nullptr ? 0 : pressure->budget_bytes.Value();
+  return bytes <= 0 ? UINT64_MAX : static_cast<std::uint64_t>(bytes);
+}
+
+std::uint64_t Sessions::GetTenantMemoryLimit() const noexcept {
+  const std::uint64_t budget = GetMemoryBudget() / environment_.reactors;
+  if (page_budget_.is_memory_short()) return budget / 8;
+  return std::max(budget / 3, std::uint64_t{2} * environment_.settings.max_packet_size);
+}
+
 bool Sessions::IsStoreBacklogged() const noexcept {
   const admission::PressureGauge* pressure = environment_.pressure;
   return pressure != nullptr && (pressure->log_backlogged.Value() != 0 ||

@@ -15,15 +15,20 @@ StreamRouter::StreamRouter(const routing::Index& index, Counters& counters)
 
 void StreamRouter::Wire(Store& store) {
   store_ = &store;
+  ledger_ = store.GetLedger();
   if (store.GetCatalog() != nullptr) source_ = store.GetCatalog();
 }
 
 std::optional<DropReason> StreamRouter::Check(std::string_view topic, mqtt::QoS qos) {
   if (streams::IsReservedTopic(topic)) return DropReason::kNotAuthorized;
   if (qos == mqtt::QoS::k0 || !Match(topic, qos)) return std::nullopt;
-  const auto is_full = [this](const Target& target) { return catalog_->IsFull(target.key); };
-  if (std::ranges::any_of(targets_, is_full)) return DropReason::kStreamFull;
-  return std::nullopt;
+  std::optional<DropReason> reason;
+  for (const Target& target : targets_) {
+    if (!catalog_->Refuses(target.key, topic)) continue;
+    if (catalog_->IsFull(target.key)) return DropReason::kStreamFull;
+    reason = DropReason::kTenantFull;
+  }
+  return reason;
 }
 
 bool StreamRouter::Match(std::string_view topic, mqtt::QoS qos) {
@@ -64,11 +69,15 @@ std::uint32_t StreamRouter::Append(Publication& publication, const auth::Names& 
   const SharedBytes payload = message.payload.size() > mqtt::kInlinePayloadMax
                                   ? publication.shared_payload()
                                   : SharedBytes();
+  if (ledger_ != nullptr) ledger_->Refresh(full_tenants_);
+  const bool exceeds_quota = full_tenants_.ForbidsCopy(message);
   std::uint32_t answers = 0;
   for (auto target = targets_.begin(); target != targets_.end();) {
     const std::uint32_t shard = target->shard;
     for (keys_.clear(); target != targets_.end() && target->shard == shard; ++target) {
-      if (is_accepted || !catalog_->IsFull(target->key)) {
+      if (exceeds_quota && catalog_->FindStream(target->key.id)->is_global()) {
+        counters_.Drop(DropReason::kTenantFull);
+      } else if (is_accepted || !catalog_->Refuses(target->key, message.topic)) {
         keys_.push_back(target->key);
       } else {
         counters_.Drop(DropReason::kStreamFull);

@@ -15,6 +15,7 @@
 #include "broker/session/publication.h"
 #include "broker/session/store.h"
 #include "broker/streams/catalog.h"
+#include "broker/tenancy/usage/ledger.h"
 
 namespace tern::session {
 
@@ -33,7 +34,7 @@ class StreamRouter {
     return catalog_;
   }
 
-  // Why a client may not publish this.
+  // Why a client may not publish this. kTenantFull: its tenant has used up its share of a stream.
   [[nodiscard]] std::optional<DropReason> Check(std::string_view topic, mqtt::QoS qos);
   // Returns whether a stream keeps the message. The next two functions are about that message.
   [[nodiscard]] bool Match(std::string_view topic, mqtt::QoS qos);
@@ -55,6 +56,8 @@ class StreamRouter {
   const routing::Index& index_;
   Counters& counters_;
   Store* store_ = nullptr;
+  tenancy::Ledger* ledger_ = nullptr;
+  tenancy::FullTenants full_tenants_;
   const streams::CatalogSource* source_;
   std::shared_ptr<const streams::Catalog> catalog_;
   // The last match.

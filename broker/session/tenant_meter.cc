@@ -64,6 +64,22 @@ void TenantMeter::Settle(tenancy::Quota quota, tenancy::Reservation& room, std::
                  sessions_.now_ms());
 }
 
+bool TenantMeter::ReserveText(QuotaUse& use, std::uint64_t bytes) {
+  // The index, the routes and the session each have a copy.
+  const std::uint64_t limit = sessions_.GetMemoryBudget() / 16;
+  if (bytes != 0 && !ledger_.AddText(*account_, bytes, limit, sessions_.now_ms())) return false;
+  use.reserved_text_bytes += bytes;
+  return true;
+}
+
+void TenantMeter::SettleText(QuotaUse& use) {
+  if (use.text_bytes == use.reserved_text_bytes) return;
+  tenancy::Figures change = {};
+  change[tenancy::figure::kClientTexts] =
+      use.text_bytes - std::exchange(use.reserved_text_bytes, use.text_bytes);
+  ledger_.Add(*account_, change, sessions_.now_ms());
+}
+
 // ---- Rates ------------------------------------------------------------------------------------
 
 bool TenantMeter::PayOrQueue(QuotaUse& use, net::ConnectionHandle client, std::uint64_t bytes) {
@@ -143,7 +159,7 @@ void TenantMeter::Flush(std::uint64_t now_ms) {
   }
   unflushed_ = {};
   ledger_.Add(*account_, change, now_ms);
-  if (per_second_[0] != 0 || turn_timer_.armed()) return ScheduleFlush();
+  if (per_second_[0] != 0 || turn_timer_.armed() || !memory_.is_idle()) return ScheduleFlush();
   if (holders_ == 0) table_.erase(table_.find(key_));  // Destroys this object.
 }
 

@@ -16,6 +16,7 @@
 
 #include "broker/net/connection_handle.h"
 #include "broker/net/timer_wheel.h"
+#include "broker/session/tenant_memory.h"
 #include "broker/tenancy/usage/ledger.h"
 
 namespace tern::session {
@@ -28,10 +29,14 @@ struct QuotaUse {
   TenantMeter* meter = nullptr;    // null: it has no tenant
   tenancy::Tokens allowance = {};  // for its turn
   std::array<tenancy::Reservation, tenancy::kCountQuotas> room = {};
+  // Of long texts (tenancy::WeighText): what it holds, and what the Ledger counts for it.
+  std::uint64_t text_bytes = 0;
+  std::uint64_t reserved_text_bytes = 0;
   std::uint32_t subscriptions = 0;  // ephemeral ones, as the Ledger knows them
   bool is_counted = false;          // as a connection
   bool is_paused = false;
-  bool has_rates = false;  // A bridge has none.
+  bool is_watched = false;  // by TenantMemory
+  bool has_rates = false;   // A bridge has none.
 };
 
 class TenantMeter final : private net::TimerOwner {
@@ -69,6 +74,12 @@ class TenantMeter final : private net::TimerOwner {
       tenancy::Quota quota, std::uint32_t count, std::function<bool(tenancy::Reservation)> done);
   void Settle(tenancy::Quota quota, tenancy::Reservation& room, std::int64_t on_reactor,
               bool is_in_shard);
+  // False if the tenant has used up its share of the memory for long texts.
+  [[nodiscard]] bool ReserveText(QuotaUse& use, std::uint64_t bytes);
+  // Releases what the client has reserved and does not hold.
+  void SettleText(QuotaUse& use);
+
+  [[nodiscard]] TenantMemory& memory() { return memory_; }
 
  private:
   struct Paused {
@@ -91,8 +102,10 @@ class TenantMeter final : private net::TimerOwner {
   Table& table_;
   const Key key_;
   const std::shared_ptr<tenancy::Account> account_;
+  TenantMemory memory_{sessions_, key_.second, *account_};
   std::size_t holders_ = 0;
-  std::array<std::uint64_t, tenancy::figure::kCount - tenancy::figure::kReceived> unflushed_ = {};
+  std::array<std::uint64_t, tenancy::figure::kTotalsEnd - tenancy::figure::kReceived> unflushed_ =
+      {};
   tenancy::Tokens per_second_ = {};  // as last flushed
   net::Timer flush_timer_{*this};
   tenancy::Tokens rates_ = {};  // at which the credit was drawn

@@ -25,6 +25,11 @@ class InboundAliases {
     return alias >= 1 && alias <= topics_.size() ? std::string_view(topics_[alias - 1u])
                                                  : std::string_view();
   }
+  [[nodiscard]] std::size_t CountBytes() const {
+    std::size_t bytes = 0;
+    for (const std::string& topic : topics_) bytes += topic.capacity();
+    return bytes;
+  }
 
  private:
   std::vector<std::string> topics_;
@@ -50,11 +55,14 @@ class OutboundAliases {
     if (aliases_.size() >= maximum_) return {0, false};
     const auto alias = static_cast<std::uint16_t>(aliases_.size() + 1);
     aliases_.emplace(topic, alias);
+    bytes_ += static_cast<std::uint32_t>(topic.size());
     return {alias, false};
   }
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:
   std::map<std::string, std::uint16_t, std::less<>> aliases_;
+  std::uint32_t bytes_ = 0;
   std::uint16_t maximum_;
 };
 

@@ -3,7 +3,6 @@
 
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -32,7 +31,7 @@ class PartitionFlags {
     for (const auto& [key, flag] : catalog->flags()) {
       if (!range_.Contains(flag.shard)) continue;
       if (!flagged_.contains(flag.shard)) Watch(flag.shard, {});
-      flag.is_set = std::ranges::binary_search(flagged_[flag.shard], key);
+      flag.Update(key, flagged_[flag.shard]);
     }
   }
 

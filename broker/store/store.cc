@@ -222,6 +222,7 @@ void Store::SetFormat(directory::FormatVersion format, std::uint32_t required_se
   node_.required_seal = required_seal;
   node_.shared.format = format;
   node_.shared.catalog_source.SetFormat13(format >= life::kUpgradesStreams);
+  if (format >= life::kChargesTenants) node_.shared.ledger.UseFormat13();
   const bool followed =
       life::ShardFollowsDirectory(node_.map.shards, std::exchange(node_.format, format));
   // A node that learns of the format later may first follow a newer leader of the directory. The

@@ -55,11 +55,12 @@ void UsageCollector::Count(const std::string& tenant, std::uint64_t drops, std::
   std::uint64_t coverage = 0;
   for (std::uint32_t number = range_.first; number < range_.end; ++number) {
     if (!is_led_[number]) continue;
-    const tenancy::ShardUsage usage =
-        shards_[number - range_.first]->leader().tenant_counts()->Get(tenant);
-    sum.sessions += usage.sessions;
-    sum.subscriptions += usage.subscriptions;
-    sum.bytes += usage.bytes;
+    ShardLeader& leader = shards_[number - range_.first]->leader();
+    const tenancy::ShardUsage usage = leader.tenant_counts()->Get(tenant);
+    for (const auto& [member, index] : tenancy::kShardFigures) sum.*member += usage.*member;
+    const std::uint64_t in_streams = leader.stream_shares().GetChargedBytes(tenant);
+    sum.bytes += in_streams;
+    sum.global_bytes += in_streams;
     coverage += tenancy::WeighShard(number);
   }
   tenancy::Ledger& ledger = node_.shared.ledger;

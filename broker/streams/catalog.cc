@@ -112,6 +112,29 @@ bool Catalog::IsFlagged(PartitionKey key) const {
   return flag != nullptr && flag->is_set.load(std::memory_order_relaxed);
 }
 
+PartitionKey MakeTenantFlag(PartitionKey key, std::string_view tenant) {
+  return {Id{std::max(Crc32c(AsBytes(tenant)), 1U)} << 32U | key.id, key.partition};
+}
+
+bool Catalog::Refuses(PartitionKey key, std::string_view topic) const {
+  const Flag* const flag = FindValue(flags_, key);
+  if (flag == nullptr) return false;
+  if (flag->is_set.load(std::memory_order_relaxed)) return true;
+  if (flag->tenants[0].load(std::memory_order_relaxed) == 0) return false;
+  const Id id = MakeTenantFlag(key, tenancy::SplitTopic(topic).tenant).id;
+  return std::ranges::any_of(flag->tenants, [id](const auto& each) { return each.load() == id; });
+}
+
+void Catalog::Flag::Update(PartitionKey key, std::span<const PartitionKey> flagged) const {
+  is_set = std::ranges::binary_search(flagged, key);
+  std::size_t count = 0;
+  for (auto each = flagged.rbegin(); each != flagged.rend() && each->id > UINT32_MAX; ++each) {
+    const bool is_mine = PartitionKey{each->id & UINT32_MAX, each->partition} == key;
+    if (is_mine && count < tenants.size()) tenants[count++] = each->id;
+  }
+  for (; count < tenants.size() && tenants[count] != 0; ++count) tenants[count] = 0;
+}
+
 CatalogSource::CatalogSource(std::uint32_t shards)
     : current_(std::make_shared<const Catalog>(Definitions(), shards)), address_(current_.get()) {}
 

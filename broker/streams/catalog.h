@@ -2,6 +2,7 @@
 
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <map>
@@ -28,6 +29,12 @@ struct PartitionKey {
 
   auto operator<=>(const PartitionKey&) const = default;  // NOLINT(modernize-use-nullptr)
 };
+
+// How many tenants a partition that is not full can refuse.
+inline constexpr std::size_t kRefusedTenantsMax = 8;
+// In a list of flagged partitions, this says that one refuses a tenant. The upper half of its ID is
+// a checksum of the name, never 0.
+[[nodiscard]] PartitionKey MakeTenantFlag(PartitionKey key, std::string_view tenant);
 
 struct Retention {
   std::uint64_t max_age_ms = kNever;
@@ -56,6 +63,7 @@ struct Stream {
   bool keeps_qos0 = true;
   bool is_from_file = false;
 
+  [[nodiscard]] bool is_global() const { return name.find(':') == std::string::npos; }
   [[nodiscard]] std::uint32_t PartitionOf(std::string_view topic) const;
   [[nodiscard]] std::uint32_t ShardOf(std::uint32_t partition, std::uint32_t shards) const {
     return (first_shard + partition) % shards;
@@ -124,12 +132,19 @@ class Catalog {
   // What the leaders have last told this node. A stream's partition is flagged while it refuses
   // publishes, and a queue that starts at the latest record once that start is logged.
   [[nodiscard]] bool IsFull(PartitionKey key) const { return IsFlagged(key); }
+  // Whether it is full, or the topic's tenant has used up its share of it.
+  [[nodiscard]] bool Refuses(PartitionKey key, std::string_view topic) const;
   [[nodiscard]] bool HasStarted(const Queue& queue, std::uint32_t partition) const {
     return !queue.starts_at_latest || IsFlagged({queue.id, partition});
   }
   struct Flag {
     std::uint32_t shard = 0;
     mutable std::atomic<bool> is_set = false;
+    mutable std::array<std::atomic<Id>, kRefusedTenantsMax> tenants =
+        {};  // of MakeTenantFlag(), then 0
+
+    // `flagged` is sorted.
+    void Update(PartitionKey key, std::span<const PartitionKey> flagged) const;
   };
   [[nodiscard]] const std::map<PartitionKey, Flag>& flags() const { return flags_; }
 

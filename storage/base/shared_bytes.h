@@ -68,6 +68,10 @@ class SharedBytes {
   // Valid as long as any holder of the buffer lives.
   [[nodiscard]] std::span<const std::uint8_t> bytes() const noexcept { return view_; }
   [[nodiscard]] std::size_t size() const noexcept { return view_.size(); }
+  // This holder's part of size().
+  [[nodiscard]] std::size_t EstimateMemory() const noexcept {
+    return block_ == nullptr ? 0 : size() / block_->holders.load(std::memory_order_relaxed);
+  }
   [[nodiscard]] explicit operator bool() const noexcept { return block_ != nullptr; }
 
  private:

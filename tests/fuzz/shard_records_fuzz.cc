@@ -67,9 +67,10 @@ void Row(std::string_view in) {
 
 void Block(std::string_view in) {
   std::vector<QueuedMessage> messages;
-  if (!DecodeRow(in, 3, messages).ok()) return;
+  TenantCounts payers;
+  if (!DecodeRow(in, 3, messages, payers).ok()) return;
   FieldWriter out;
-  Expect(EncodeRow(out, std::span<const QueuedMessage>(messages)) == in, kSame);
+  Expect(EncodeRow(out, messages, payers) == in, kSame);
 }
 
 void Batch(std::string_view in) {

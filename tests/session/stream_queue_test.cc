@@ -189,10 +189,30 @@ TEST_F(QueueMember, AHungOneLosesItsJobsOnceAndThenItsConnection) {
   Define();
   Pass(10'000);
   EXPECT_THAT(hung.TakePublishes(), IsEmpty());
-  EXPECT_THAT(Drain(Join("other", "$queue/q"), "ternmq-attempt"), ElementsAre("2", "1", "1"));
+  Peer& other = Join("other", "$queue/q");
+  Pass(300);
+  EXPECT_THAT(Drain(other, "ternmq-attempt"), ElementsAre("1", "1", "2"));
   EXPECT_FALSE(hung.closed());
   Pass(291'000);
   EXPECT_TRUE(hung.closed());
+}
+
+TEST_F(QueueMember, AJobThatHangsItsWorkerGoesBehindTheBacklogButNotBehindLaterJobs) {
+  queue().ack_timeout_ms = 1000;
+  Define();
+  PublishNumbers("q/", 21);
+  ASSERT_THAT(Join("hung", "$queue/q").TakePublishes(), SizeIs(8));
+  Peer& worker = Join("worker", "$queue/q", 1);
+  Texts ran;
+  while (ran.size() < 21) {
+    if (ran.size() == 10) PublishNumbers("q/", 5);
+    Pass(400);
+    const std::vector<Received> job = worker.TakePublishes();
+    ASSERT_THAT(job, SizeIs(1));
+    ran.push_back(job[0].payload);
+    worker.Acknowledge(job);
+  }
+  EXPECT_EQ(ran.back(), "0");
 }
 
 TEST_F(QueueMember, AParallelOneGoesOnBesideAJobThatHangs) {

@@ -6,4 +6,5 @@ tern_test(quotas
     ../store/state/table_rig.cc
     client_quotas_test.cc
     ledger_test.cc
+    shares_test.cc
     tenant_counts_test.cc)

@@ -252,6 +252,20 @@ TEST(Ledger, AddsUpWhatEachLoopCounts) {
   EXPECT_EQ(ledger.Read("acme").stored_bytes, 120U);
 }
 
+TEST_F(Ledgers, TheNewKindsOfStoredBytesCrossNodesOnlyAtFormat13AndEndWithTheirNode) {
+  Start({});
+  ASSERT_TRUE(At(1).AddText(*At(1).Find("acme"), 3000, 4000, now_ms_));
+  Pass(2000);
+  EXPECT_EQ(At(0).Read("acme").stored_bytes, 0U);
+  At(1).UseFormat13();
+  Pass(2000);
+  EXPECT_EQ(At(0).Read("acme").stored_bytes, 3000U);
+  EXPECT_FALSE(At(0).AddText(*At(0).Find("acme"), 1, 4000, now_ms_));
+  Restart(1);
+  Pass(2000);
+  EXPECT_EQ(At(0).Read("acme").stored_bytes, 0U);
+}
+
 TEST(UsageReport, HasTheBytesOfItsFormat) {
   const std::vector<std::uint8_t> bytes = EncodeReport({3, 4, {{"a", 5, 6, 7, true, {0, 0, 9}}}});
   std::vector<std::uint8_t> expected;

@@ -34,6 +34,7 @@ tern_library(tern_leader
     stream_handler_admin.cc
     stream_handler_sinks.cc
     stream_pager.cc
+    stream_shares.cc
     stream_trimmer.cc
     subscribe_handler.cc
     subscriber_lists.cc

@@ -7,7 +7,8 @@
 namespace tern::replica {
 
 MessageList::Iterator FindFirstUndelivered(const SessionRecord& record) {
-  return std::ranges::find(record.queue.messages(), false, &QueuedMessage::received);
+  return std::ranges::find_if(record.queue.messages(),
+                              [](const QueuedMessage& each) { return !each.received; });
 }
 
 BridgeQueueEditor::SkipResult BridgeQueueEditor::Skip(SessionId session, std::uint64_t sequence,

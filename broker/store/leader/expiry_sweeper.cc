@@ -36,8 +36,8 @@ void ExpirySweeper::MaybeSweep() {
   if (context_.now_ms < GetNextDeadline()) return;
   swept_ms_ = context_.now_ms;
   if (client_id_.empty()) {
-    is_whole_pass_ =
-        context_.node.is_disk_full || swept_ms_ >= wholly_swept_ms_ + kWholePassPauseMs;
+    is_whole_pass_ = context_.node.is_disk_full || context_.tenant_counts->has_copies() ||
+                     swept_ms_ >= wholly_swept_ms_ + kWholePassPauseMs;
     if (!is_whole_pass_) client_id_ = tenancy::kPrefix;
   }
   if (is_whole_pass_) wholly_swept_ms_ = swept_ms_;

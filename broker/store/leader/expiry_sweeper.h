@@ -1,6 +1,7 @@
 // Removes expired messages from the queues of offline sessions, where they would otherwise take
 // disk space until the client returns. Works incrementally, and more often while the disk is full.
-// While tenants are full, extra passes visit only their sessions.
+// While tenants are full, extra passes visit only their sessions, unless global ones hold
+// tenants' messages.
 #pragma once
 
 #include <cstdint>

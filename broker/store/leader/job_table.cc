@@ -23,6 +23,7 @@ void JobTable::Add(const streams::Record& record, std::uint32_t failures, bool i
       jobs_.emplace_hint(jobs_.end(), offset,
                          Job{offset, topic, record.GetTimeUs(), record.expires_at_ms,
                              static_cast<std::uint32_t>(record.encoded.size()), failures});
+  tenants_.Add(topic->first, {1, added->second.bytes});
   if (!is_behind) Move(added->second, Stage::kReady);
 }
 
@@ -32,6 +33,7 @@ void JobTable::Erase(std::uint64_t offset) {
   Job& job = found->second;
   Move(job, Stage::kClosing);
   if (job.successor != streams::kNever) Move(Get(job.successor), Stage::kReady);
+  tenants_.Add(job.topic->first, -tenancy::Amount{1, job.bytes});
   if (--job.topic->second.jobs == 0) {
     topic_bytes_ -= job.topic->first.size();
     topics_.erase(job.topic);

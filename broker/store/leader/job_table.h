@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "broker/streams/calls.h"
+#include "broker/tenancy/usage/share.h"
 
 namespace tern::replica {
 
@@ -47,6 +48,7 @@ class JobTable {
     Offsets* holder = nullptr;                  // the jobs of its member
     std::uint64_t last_connection = 0;          // of its last member
     std::uint64_t successor = streams::kNever;  // the job that is behind it
+    std::uint64_t yields_before = 0;            // Its retry waits for the jobs before this offset.
   };
 
   // By rising offset. This and Erase() invalidate references to jobs.
@@ -67,12 +69,14 @@ class JobTable {
     return std::exchange(lowest_ready_, streams::kNever);
   }
   [[nodiscard]] std::uint32_t paused() const { return paused_; }
+  [[nodiscard]] const tenancy::Holdings& tenants() const { return tenants_; }
   // How many more jobs it takes.
   [[nodiscard]] std::size_t GetRoom() const;
 
  private:
   absl::btree_map<std::uint64_t, Job> jobs_;
   Topics topics_;
+  tenancy::Holdings tenants_;
   std::size_t topic_bytes_ = 0;
   Offsets ready_;
   absl::btree_set<std::pair<std::int64_t, std::uint64_t>> due_;

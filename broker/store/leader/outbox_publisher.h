@@ -33,6 +33,7 @@ class OutboxPublisher final : public RequestSink {
   [[nodiscard]] const streams::CatalogSource* GetCatalog() const override {
     return &context_.node.shared.catalog_source;
   }
+  [[nodiscard]] tenancy::Ledger* GetLedger() const override { return &context_.node.shared.ledger; }
   // The receiver has the message of this LeaderContext::TicketOf(). `version`: of a retained write.
   // Tickets of an earlier leadership are ignored.
   void Complete(std::uint64_t ticket, const session::RetainedVersion& version = {});

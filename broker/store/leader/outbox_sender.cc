@@ -168,8 +168,13 @@ void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
   }
   sending.step = Step::kRetaining;
   const session::MessageRef message = GetMessage(sending, item);
+  mqtt::MessageView value = message->view();
+  // The topic's shard takes an item of QoS 2 for an accepted publish, which no quota may drop.
+  if (item.is_will() && context_.node.full_tenants.Contains(value.topic)) {
+    value.qos = std::min(value.qos, mqtt::QoS::k1);
+  }
   publisher_.RetainFor(context_.waiters.Begin({}, this, sending.number), SourceOf(sending.number),
-                       message->view(), message->shared_payload());
+                       value, message->shared_payload());
 }
 
 // The clients of a dead node wait for their wills (RetainedWills): not a commit for each of them.
@@ -220,6 +225,11 @@ void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
   mqtt::MessageView live = message->view();
   live.publisher = {};                                         // for the retained value only
   if (IsPresenceEvent(item)) live.expiry_s = mqtt::kNoExpiry;  // likewise
+  // Nothing else bounds what a client that reconnects without end puts into queues.
+  if (context_.node.full_tenants.IsOverdrawn(live.topic) &&
+      (item.is_will() || item.is_presence())) {
+    live.qos = mqtt::QoS::k0;
+  }
   if (item.expires_at_ms != kNeverMs) {
     // It may have expired while its pick was logged.
     const std::uint64_t left_ms =
@@ -228,7 +238,8 @@ void OutboxSender::Publish(Sending& sending, const ShardOutbox::Item& item) {
         static_cast<std::uint32_t>(std::min<std::uint64_t>(live.expiry_s, (left_ms + 999) / 1000));
   }
   session::Publication publication(live, message->shared_payload(), origin, context_.node.frames);
-  if (live.expiry_s == message->view().expiry_s && message->view().publisher.empty()) {
+  if (live.expiry_s == message->view().expiry_s && live.qos == message->view().qos &&
+      message->view().publisher.empty()) {
     publication.UseStored(message);
   }
   const Source source = SourceOf(sending.number);

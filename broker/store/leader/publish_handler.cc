@@ -238,12 +238,10 @@ void PublishHandler::DeliverCopy(session::Publication& publication, Copy&& copy)
     if (message.qos == QoS::k0 && context_.node.is_disk_full) {
       return DropCopy(client, DropReason::kDiskFull, publication);
     }
-    if (message.qos == QoS::k0 && !is_deletion &&
-        context_.node.full_tenants.Contains(message.topic) &&
-        tenancy::HasPrefix(client.id.view())) {
-      return DropCopy(client, DropReason::kTenantFull, publication);
-    }
     if (is_deletion || copy.session->queues_qos0) qos = QoS::k1;
+  }
+  if ((qos != QoS::k0 || queued_qos0) && context_.node.full_tenants.ForbidsCopy(message)) {
+    return DropCopy(client, DropReason::kTenantFull, publication);
   }
   const bool retain = message.retain && copy.retain_as_published;
   LiveTopics* const live = copy.session->feed.live.get();
@@ -252,7 +250,12 @@ void PublishHandler::DeliverCopy(session::Publication& publication, Copy&& copy)
   if (qos != QoS::k0 || queued_qos0) {
     if (context_.settings.queue_qos0) ++copy.session->enqueues_in_log;
     if (copy.session->feed.holds_live) hold.Release(*copy.session);
-    targets_.push_back({copy.session->id, qos, retain, copy.group, std::move(copy.identifiers)});
+    const bool is_charged = context_.node.shared.ledger.has_tenants() &&
+                            context_.node.format >= life::kChargesTenants &&
+                            tenancy::HasPrefix(message.topic) &&
+                            !tenancy::HasPrefix(client.id.view());
+    targets_.push_back(
+        {copy.session->id, qos, retain, copy.group, std::move(copy.identifiers), is_charged});
     return;
   }
   if (!client.open) return DropCopy(client, DropReason::kOffline, publication);

@@ -38,7 +38,9 @@ void RetainedWriter::Set(const mqtt::MessageView& message, const SharedBytes& sh
   const bool of_outbox = source.number != 0 && LifeOf(source.id) == Incarnation(0);
   if (message.qos == mqtt::QoS::k0 && !of_outbox) {
     if (context_.retained.unlogged() == 0) unlogged_since_ms_ = context_.now_ms;
-    reason = context_.retained.Show(message, shared_payload, context_.now_ms);
+    reason = AdmitTenant(message, false)
+                 ? context_.retained.Show(message, shared_payload, context_.now_ms)
+                 : Reason::kQuotaExceeded;
     if (IsStatistic(message)) [[unlikely]] {
       static_cast<void>(context_.retained.TakeUnlogged(message.topic));  // It stays in memory only.
     } else {
@@ -48,7 +50,7 @@ void RetainedWriter::Set(const mqtt::MessageView& message, const SharedBytes& sh
     if (ticket.number != 0 && !mqtt::IsError(reason)) {
       return AnswerUnlogged(message.topic, ticket);
     }
-  } else if (const auto fitting = FitIntoLimits(message)) {
+  } else if (const auto fitting = FitIntoLimits(message, of_outbox)) {
     RetainProposal proposal;
     proposal.ticket = ticket;
     Propose(*fitting, shared_payload, source, std::move(proposal));
@@ -97,7 +99,7 @@ void RetainedWriter::AnswerApplied(const RetainProposal& proposal, const Applied
 void RetainedWriter::SetFor(std::uint32_t waiter, const Source& source,
                             const mqtt::MessageView& message, const SharedBytes& shared_payload) {
   context_.node.shared.NoteVersionedWrite();
-  const auto fitting = FitIntoLimits(message);
+  const auto fitting = FitIntoLimits(message, /*is_from_outbox=*/true);
   if (!fitting) {
     if (!session::IsPresenceTopic(message.topic)) context_.counters.Drop(DropReason::kQuota);
     return;
@@ -108,8 +110,31 @@ void RetainedWriter::SetFor(std::uint32_t waiter, const Source& source,
   Propose(*fitting, shared_payload, source, std::move(proposal));
 }
 
-std::optional<mqtt::MessageView> RetainedWriter::FitIntoLimits(const mqtt::MessageView& message) {
+bool RetainedWriter::AdmitTenant(const mqtt::MessageView& message, bool is_from_outbox) {
+  tenancy::Ledger& ledger = context_.node.shared.ledger;
+  if (!ledger.has_tenants() || message.payload.empty()) return true;
+  // Wills and presence events were never asked for room. They may still replace an outdated value.
+  const bool is_will = is_from_outbox && message.qos != mqtt::QoS::k2;
+  if (is_will && context_.retained.Has(message.topic)) {
+    if (tenancy::WeighWill(message) == 0) return true;
+  } else if (is_will && context_.node.full_tenants.Contains(message.topic)) {
+    return false;
+  }
+  if (!context_.retained.ExceedsShare(message)) return true;
+  ledger.RecordExceededShare(tenancy::SplitTopic(message.topic).tenant,
+                             tenancy::Resource::kRetainedStore,
+                             static_cast<std::uint64_t>(context_.now_ms));
+  return false;
+}
+
+std::optional<mqtt::MessageView> RetainedWriter::FitIntoLimits(const mqtt::MessageView& message,
+                                                               bool is_from_outbox) {
   if (message.payload.empty()) return message;
+  if (!AdmitTenant(message, is_from_outbox)) {
+    if (session::IsPresenceTopic(message.topic))
+      context_.store_counters.presence_not_retained.Add();
+    return std::nullopt;
+  }
   if (session::IsPresenceTopic(message.topic)) return FitPresenceEvent(message);
   if (context_.retained.MakeRoom(message, context_.now_ms)) return message;
   if (const auto admitted = full_lines_.Admit(std::chrono::milliseconds(context_.now_ms))) {

@@ -51,7 +51,10 @@ class RetainedWriter {
 
  private:
   // What to log for a message; nullopt: nothing, for lack of room.
-  [[nodiscard]] std::optional<mqtt::MessageView> FitIntoLimits(const mqtt::MessageView& message);
+  [[nodiscard]] std::optional<mqtt::MessageView> FitIntoLimits(const mqtt::MessageView& message,
+                                                               bool is_from_outbox);
+  // Whether the quota and the share of the topic's tenant allow the value.
+  [[nodiscard]] bool AdmitTenant(const mqtt::MessageView& message, bool is_from_outbox);
   [[nodiscard]] std::optional<mqtt::MessageView> FitPresenceEvent(const mqtt::MessageView& event);
   void Propose(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                const Source& source, RetainProposal proposal);

@@ -85,6 +85,7 @@ class ShardLeader {
 
   [[nodiscard]] ShardView view() const { return {context_, clock_, owners_, streams_}; }
   [[nodiscard]] TenantCounts* tenant_counts() { return context_.tenant_counts; }
+  [[nodiscard]] const StreamShares& stream_shares() const { return streams_.shares(); }
   [[nodiscard]] ShardEditor Edit() {
     return {context_, proposals_, body_writer_, dispatcher_, owners_, gate_};
   }

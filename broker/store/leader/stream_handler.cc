@@ -37,6 +37,7 @@ void StreamHandler::LoseNode(NodeNumber node) {
 
 void StreamHandler::StepDown() {
   pager_.Clear();
+  shares_.Clear();
   trimmer_.Clear();
   catalog_.reset();
   queues_.clear();
@@ -71,11 +72,13 @@ void StreamHandler::Flush() {
     pager_.Run(budget);
     deadline_ms_ = INT64_MAX;
     if (!is_current) return;
-    deadline_ms_ = trimmer_.Run(clock_.now_ms());
+    deadline_ms_ = shares_.Run();
+    deadline_ms_ = std::min(deadline_ms_, trimmer_.Run(clock_.now_ms()));
     for (auto& [key, queue] : queues_) {
       deadline_ms_ = std::min(deadline_ms_, queue.Run(has_all_members_));
     }
   } while (pager_.is_busy() && budget > 0);
+  deadline_ms_ = std::min(deadline_ms_, shares_.Run());  // The queues may have dropped jobs.
   for (const auto& [key, tail] : tails_) deadline_ms_ = std::min(deadline_ms_, tail.due_ms);
   AnswerWatches();
 }
@@ -83,6 +86,7 @@ void StreamHandler::Flush() {
 void StreamHandler::AnswerWatches() {
   if (watches_.empty()) return;
   std::vector<streams::PartitionKey> flagged = trimmer_.full();
+  shares_.AddFlags(flagged);
   for (const auto& [key, position] : context_.state->streams().queues()) {
     const streams::Queue* const queue = catalog_->FindQueue(key.id);
     if (queue != nullptr && queue->starts_at_latest) flagged.push_back(key);

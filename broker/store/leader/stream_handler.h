@@ -39,6 +39,7 @@ class StreamHandler {
   }
   [[nodiscard]] bool is_busy() const { return pager_.is_busy(); }
   [[nodiscard]] std::int64_t GetNextDeadline() const { return deadline_ms_; }
+  [[nodiscard]] const StreamShares& shares() const { return shares_; }
   [[nodiscard]] streams::Reply Describe(const streams::call::Describe& describe) const;
 
  private:
@@ -102,9 +103,10 @@ class StreamHandler {
   const SessionGate& gate_;
   const ShardClock& clock_;
   StreamPager pager_{context_, appender_};
-  StreamTrimmer trimmer_{context_, proposals_, appender_, pager_};
   std::shared_ptr<const streams::Catalog> catalog_;  // that `queues_` follows
   std::map<streams::PartitionKey, WorkQueue> queues_;
+  StreamShares shares_{context_, queues_};
+  StreamTrimmer trimmer_{context_, proposals_, appender_, pager_, shares_};
   // The open calls.
   std::map<CallKey, std::shared_ptr<OpenRead>> reads_;
   std::map<CallKey, streams::PartitionKey> members_;

@@ -62,7 +62,8 @@ void StreamTrimmer::Check(const streams::Stream& stream, streams::PartitionKey k
   // One large record does not count, or it would displace all others.
   const std::uint64_t largest = log.head().largest_bytes;
   partition.limit_bytes =
-      share + (largest > std::max(share / 8, kLargeRecordBytesMin) ? largest : 0);
+      share + std::max(largest > std::max(share / 8, kLargeRecordBytesMin) ? largest : 0,
+                       shares_.GetExcessBytes(key));
   const bool is_over = log.GetBytes() > partition.limit_bytes;
   partition.is_pinned = partition.is_pinned && is_over;
   const Needs needs = GetNeeds(key);

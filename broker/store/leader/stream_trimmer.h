@@ -12,14 +12,19 @@
 #include "broker/store/leader/proposals.h"
 #include "broker/store/leader/stream_appender.h"
 #include "broker/store/leader/stream_pager.h"
+#include "broker/store/leader/stream_shares.h"
 
 namespace tern::replica {
 
 class StreamTrimmer {
  public:
   StreamTrimmer(LeaderContext& context, Proposals& proposals, StreamAppender& appender,
-                StreamPager& pager)
-      : context_(context), proposals_(proposals), appender_(appender), pager_(pager) {}
+                StreamPager& pager, const StreamShares& shares)
+      : context_(context),
+        proposals_(proposals),
+        appender_(appender),
+        pager_(pager),
+        shares_(shares) {}
 
   // Returns the loop time at which it is due again, unless entries are applied before.
   [[nodiscard]] std::int64_t Run(std::uint64_t shard_ms);
@@ -73,6 +78,7 @@ class StreamTrimmer {
   Proposals& proposals_;
   StreamAppender& appender_;
   StreamPager& pager_;
+  const StreamShares& shares_;
   std::map<streams::PartitionKey, Partition> partitions_;
   std::set<streams::Id> dropping_;
   std::vector<streams::PartitionKey> full_;

@@ -12,6 +12,7 @@ constexpr std::size_t kReadyJobsMin = 256;
 constexpr std::size_t kJobsPerPageMax = 512;
 // Keeps a member from getting a job straight back, as while its new scope is in flight.
 constexpr std::int64_t kDeniedPauseMs = 50;
+constexpr std::int64_t kYieldPauseMs = 250;
 constexpr std::int64_t kQueueWarningIntervalMs = 60'000;
 
 // For the user property ternmq-reason.
@@ -193,6 +194,8 @@ void WorkQueue::HandleDueJobs() {
   for (Job* job; (job = jobs_.FindFirstDue()) != nullptr && job->due_ms <= context_.now_ms;) {
     if (job->stage == Stage::kHeld) {
       Settle(*job, streams::Outcome::kTimedOut);
+    } else if (MustYield(*job)) {
+      jobs_.Move(*job, Stage::kPaused, context_.now_ms + kYieldPauseMs);
     } else {
       jobs_.Move(*job, Stage::kReady);
     }
@@ -208,6 +211,15 @@ void WorkQueue::HandleDueJobs() {
     }
     Bury(first, "expired");
   }
+}
+
+// A job that has timed out may hang the next worker too, so it goes behind the backlog of that
+// moment. It does not wait while a member has nothing to do.
+bool WorkQueue::MustYield(const Job& job) const {
+  if (jobs_.ready().empty() || *jobs_.ready().begin() >= job.yields_before) return false;
+  return std::ranges::none_of(members_, [](const Member& member) {
+    return member.state == Member::State::kWaiting && member.load() == 0;
+  });
 }
 
 void WorkQueue::Settle(Job& job, streams::Outcome outcome) {
@@ -227,6 +239,7 @@ void WorkQueue::Settle(Job& job, streams::Outcome outcome) {
   if (++job.failures >= definition_.attempts || outcome == Outcome::kRejected) {
     return Bury(job, NameFailure(outcome));
   }
+  if (outcome == Outcome::kTimedOut) job.yields_before = log().end().offset;
   progress_.settled.failed.push_back({job.offset, job.failures});
   const bool pauses = outcome != Outcome::kConnectionLost;
   jobs_.Move(job, Stage::kFailing,
@@ -291,6 +304,12 @@ void WorkQueue::ProposeDeadLetters() {
                     ListPageOfOffsets(progress_.buried.begin(), progress_.buried.end()));
 }
 
+std::uint64_t WorkQueue::GetNextOffset() const {
+  const QueuePosition* const position = context_.state->streams().FindQueue(key_);
+  return position == nullptr ? log().end().offset
+                             : std::max(progress_.next_offset, position->next_offset);
+}
+
 std::uint64_t WorkQueue::CountLost() const {
   const QueuePosition* const position = context_.state->streams().FindQueue(key_);
   return position == nullptr ? 0 : position->lost;
@@ -313,7 +332,7 @@ streams::QueueStatus WorkQueue::Describe() const {
     status.oldest_time_us = EstimateTimeUs(context_, *progress_.sink_record);
   }
   if (progress_.phase == Phase::kServing) {
-    status.lag = jobs_.all().size() + end - std::max(progress_.next_offset, position.next_offset);
+    status.lag = jobs_.all().size() + end - GetNextOffset();
   }
   if (!jobs_.all().empty()) status.oldest_time_us = jobs_.all().begin()->second.time_us;
   for (const Member& member : members_) {

@@ -45,6 +45,9 @@ class WorkQueue {
   // Returns the loop time at which it is due again, unless it has input before.
   [[nodiscard]] std::int64_t Run(bool has_all_members);
 
+  // Of the records before this offset, it needs only those of jobs().
+  [[nodiscard]] std::uint64_t GetNextOffset() const;
+  [[nodiscard]] const JobTable& jobs() const { return jobs_; }
   // Requires that its start is logged.
   [[nodiscard]] streams::QueueStatus Describe() const;
 
@@ -94,6 +97,7 @@ class WorkQueue {
   void FindSinkRecord(std::uint64_t offset);
   void OpenJobs();
   void HandleDueJobs();
+  [[nodiscard]] bool MustYield(const Job& job) const;
   void Settle(Job& job, streams::Outcome outcome);
   void Bury(Job& job, std::string_view reason);
   void ProposeSettled();

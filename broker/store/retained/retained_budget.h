@@ -47,6 +47,8 @@ class RetainedBudget {
     return shards_[shard].usage;
   }
 
+  [[nodiscard]] RetainedUsage GetTotal() const { return total_.Get(); }
+
   // For a message that costs `after` bytes in place of one that costs `before` (0: none).
   [[nodiscard]] bool HasRoom(std::uint64_t before, std::uint64_t after) const;
   // Presence events take less than half of each limit.

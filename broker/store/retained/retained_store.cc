@@ -48,6 +48,7 @@ void RetainedStore::Put(session::MessageRef message, std::int64_t expires_at_ms)
   bytes_ += value.message->cost();
   largest_bytes_ = std::max<std::uint64_t>(largest_bytes_, value.message->cost());
   const std::string_view topic = value.message->view().topic;  // lives as long as the value
+  tenants_.Add(topic, {1, value.message->cost()});
   if (session::IsPresenceTopic(topic)) {
     ++presence_messages_;
     presence_bytes_ += value.message->cost();
@@ -119,6 +120,7 @@ std::optional<std::string> RetainedStore::ExpireFirst(std::int64_t now_ms) {
 void RetainedStore::Release(routing::RetainedTree::Value handle) {
   Value& value = values_[handle];
   bytes_ -= value.message->cost();
+  tenants_.Add(value.message->view().topic, -tenancy::Amount{1, value.message->cost()});
   if (session::IsPresenceTopic(value.message->view().topic)) {
     --presence_messages_;
     presence_bytes_ -= value.message->cost();

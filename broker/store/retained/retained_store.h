@@ -17,6 +17,7 @@
 #include "broker/session/message.h"
 #include "broker/store/protocol/slice.h"
 #include "broker/store/state/limits.h"
+#include "broker/tenancy/usage/share.h"
 
 namespace tern::replica {
 
@@ -63,6 +64,8 @@ class RetainedStore {
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
   [[nodiscard]] std::uint64_t presence_messages() const { return presence_messages_; }
   [[nodiscard]] std::uint64_t presence_bytes() const { return presence_bytes_; }
+  [[nodiscard]] const tenancy::Holdings& tenants() const { return tenants_; }
+  [[nodiscard]] const RetainedLimits& limits() const { return limits_; }
   // Of the largest value that it has ever held.
   [[nodiscard]] std::uint64_t largest_bytes() const { return largest_bytes_; }
   // Presence events take less than half of each limit.
@@ -85,6 +88,7 @@ class RetainedStore {
   std::vector<routing::RetainedTree::Value> free_;
   // Of the values that expire: when, and their handle.
   std::set<std::pair<std::int64_t, routing::RetainedTree::Value>> deadlines_;
+  tenancy::Holdings tenants_;
   std::uint64_t bytes_ = 0;
   std::uint64_t presence_messages_ = 0;
   std::uint64_t presence_bytes_ = 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/session/presence.h"
 #include "storage/base/check.h"
 
 namespace tern::replica {
@@ -72,12 +73,46 @@ bool RetainedView::MakeRoom(const mqtt::MessageView& message, std::int64_t now_m
   }
 }
 
+// Topics are spread by hash, so what a tenant holds here stands for each shard. That needs no word
+// from the others, and also stops a tenant whose topics all fall into one shard.
+bool RetainedView::ExceedsShare(const mqtt::MessageView& message) {
+  const RetainedUsage all = budget_ != nullptr ? budget_->GetTotal() : GetUsage();
+  tenancy::Amount total{all.messages, all.bytes};
+  tenancy::Amount limit{store_.limits().messages, store_.limits().bytes};
+  const std::uint64_t after = RetainedStore::CostOf(message);
+  if (total.messages < limit.messages / 4 && total.bytes + after < limit.bytes / 4) return false;
+  const std::string_view tenant = tenancy::SplitTopic(message.topic).tenant;
+  const InLog* const in_log = FindInLog(message.topic);
+  const std::uint64_t before =
+      in_log != nullptr ? in_log->cost_to_come : store_.CostOf(message.topic);
+  if (tenant.empty() || after <= before) return false;
+
+  const tenancy::Amount here = store_.tenants().Get(tenant) + tenants_to_come_.Get(tenant);
+  const std::uint64_t shards = budget_ != nullptr ? budget_->layout().CountRetainedShards() : 1;
+  const auto exceeds = [&](std::uint64_t tenancy::Amount::*part, std::uint64_t more) {
+    return tenancy::ExceedsShare(std::min(here.*part * shards, total.*part) + more,
+                                 total.*part + more, limit.*part);
+  };
+  const auto exceeds_either = [&] {
+    return (before == 0 && exceeds(&tenancy::Amount::messages, 1)) ||
+           exceeds(&tenancy::Amount::bytes, after - before);
+  };
+  if (exceeds_either()) return true;
+  total = {all.presence_messages, all.presence_bytes};
+  limit = {limit.messages / 2, limit.bytes / 2};
+  return session::IsPresenceTopic(message.topic) && exceeds_either();
+}
+
+RetainedUsage RetainedView::GetUsage() const {
+  return {store_.messages() + static_cast<std::uint64_t>(to_come_.messages),
+          store_.bytes() + static_cast<std::uint64_t>(to_come_.bytes), store_.presence_messages(),
+          store_.presence_bytes()};
+}
+
 void RetainedView::UpdateBudget() {
   if (budget_ == nullptr) return;
-  const RetainedUsage usage{store_.messages() + static_cast<std::uint64_t>(to_come_.messages),
-                            store_.bytes() + static_cast<std::uint64_t>(to_come_.bytes),
-                            store_.presence_messages(), store_.presence_bytes()};
-  budget_->UpdateLocal(shard_, usage, std::max(store_.largest_bytes(), largest_proposed_bytes_));
+  budget_->UpdateLocal(shard_, GetUsage(),
+                       std::max(store_.largest_bytes(), largest_proposed_bytes_));
 }
 
 RetainedView::InLog* RetainedView::FindInLog(std::string_view topic) {
@@ -91,6 +126,8 @@ void RetainedView::SetCosts(InLog& topic, std::uint64_t cost, std::uint64_t cost
     const int more = (topic.cost_to_come != 0 ? 1 : 0) - (topic.cost != 0 ? 1 : 0);
     to_come_.messages += std::int64_t{sign} * more;
     to_come_.bytes += sign * static_cast<std::int64_t>(topic.cost_to_come - topic.cost);
+    const tenancy::Amount change{static_cast<std::uint64_t>(more), topic.cost_to_come - topic.cost};
+    tenants_to_come_.Add(topic.name, sign > 0 ? change : -change);
   };
   count(-1);
   topic.cost = cost;
@@ -110,6 +147,7 @@ bool RetainedView::ExpireFirst(std::int64_t now_ms) {
 std::uint64_t RetainedView::Proposed(const mqtt::MessageView& message) {
   const auto [found, is_new] = in_log_.try_emplace(std::string(message.topic));
   InLog& in_log = found->second;
+  in_log.name = found->first;
   if (is_new) in_log.cost = in_log.cost_to_come = store_.CostOf(message.topic);
   const std::uint64_t cost = message.payload.empty() ? 0 : RetainedStore::CostOf(message);
   SetCosts(in_log, in_log.cost, cost);
@@ -137,6 +175,7 @@ void RetainedView::Forget() {
   for (const std::string& topic : TakeUnlogged()) store_.Erase(topic);
   in_log_.clear();
   to_come_ = {};
+  tenants_to_come_ = {};
 }
 
 void RetainedView::Put(std::string_view topic, const session::MessageRef& message,

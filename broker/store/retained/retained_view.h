@@ -72,6 +72,8 @@ class RetainedView {
 
   // Whether there is room for it. Removes expired values if their room is needed.
   [[nodiscard]] bool MakeRoom(const mqtt::MessageView& message, std::int64_t now_ms);
+  // Whether it would take its tenant beyond its share of the limits (tenancy/usage/share.h).
+  [[nodiscard]] bool ExceedsShare(const mqtt::MessageView& message);
   // A value (or, without payload, its end) is proposed; the answer is its number.
   [[nodiscard]] std::uint64_t Proposed(const mqtt::MessageView& message);
   // Readers see the proposed entry with this number only when it is applied.
@@ -118,6 +120,7 @@ class RetainedView {
  private:
   // A topic with entries that are proposed and not applied.
   struct InLog {
+    std::string_view name;
     std::uint32_t entries = 0;
     std::uint64_t seen = 0;     // entries with older numbers change nothing
     std::uint64_t awaited = 0;  // the last entry that readers see only when it is applied
@@ -128,11 +131,13 @@ class RetainedView {
 
   [[nodiscard]] InLog* FindInLog(std::string_view topic);
   void SetCosts(InLog& topic, std::uint64_t cost, std::uint64_t cost_to_come);
+  [[nodiscard]] RetainedUsage GetUsage() const;
   bool ExpireFirst(std::int64_t now_ms);
 
   RetainedStore store_;
   std::unordered_map<std::string, InLog> in_log_;
-  RetainedStore::More to_come_;  // beyond what readers see, when all entries are applied
+  RetainedStore::More to_come_;        // beyond what readers see, when all entries are applied
+  tenancy::Holdings tenants_to_come_;  // likewise
   RetainedBudget* budget_ = nullptr;
   std::uint32_t shard_ = 0;
   std::uint64_t largest_proposed_bytes_ = 0;

@@ -322,7 +322,7 @@ void Write(FieldWriter& out, const EnqueueEntry& enqueue) {
   Write(out, enqueue.message);
   out.Put(static_cast<std::uint32_t>(enqueue.targets.size()));
   for (const EnqueueEntry::Target& target : enqueue.targets) {
-    out.Put(target.session.raw(), PackQosAndRetain(target.qos, target.retain));
+    out.Put(target.session.raw(), PackTargetFlags(target.qos, target.retain, target.is_charged));
     out.PutText(target.group);
     out.Put(static_cast<std::uint32_t>(target.identifiers.size()));
     for (const std::uint32_t identifier : target.identifiers) out.Put(identifier);
@@ -334,7 +334,7 @@ void Read(FieldReader& in, EnqueueEntry& enqueue) {
   enqueue.targets.resize(in.GetCount(8 + 1 + 2 + 4));
   for (EnqueueEntry::Target& target : enqueue.targets) {
     target.session = SessionId(in.Get<std::uint64_t>());
-    ReadQosAndRetain(in, target.qos, target.retain);
+    ReadTargetFlags(in, target.qos, target.retain, target.is_charged);
     target.group = in.GetText();
     target.identifiers.resize(in.GetCount(4));
     for (std::uint32_t& identifier : target.identifiers) identifier = in.Get<std::uint32_t>();

@@ -90,6 +90,7 @@ struct EnqueueEntry {
     bool retain = false;
     std::string_view group;  // the shared subscription that picked the session
     std::vector<std::uint32_t> identifiers;
+    bool is_charged = false;  // to the topic's tenant; only from cluster format 13 on
   };
   mqtt::MessageView message;
   std::vector<Target> targets;

@@ -8,6 +8,7 @@ using mqtt::QoS;
 
 constexpr std::uint8_t kRetainFlag = 4;
 constexpr std::uint8_t kPublisherFlag = 8;
+constexpr std::uint8_t kChargedFlag = 8;
 constexpr std::uint8_t kNoLocal = 4;
 constexpr std::uint8_t kRetainAsPublished = 8;
 constexpr unsigned kRetainHandlingShift = 4;
@@ -18,15 +19,21 @@ void Unpack(FieldReader& in, std::uint8_t flags, QoS& qos, bool& retain) {
   retain = (flags & kRetainFlag) != 0;
 }
 
-}  // namespace
-
 std::uint8_t PackQosAndRetain(QoS qos, bool retain) {
   return static_cast<std::uint8_t>(static_cast<unsigned>(qos) | (retain ? kRetainFlag : 0U));
 }
 
-void ReadQosAndRetain(FieldReader& in, QoS& qos, bool& retain) {
+}  // namespace
+
+std::uint8_t PackTargetFlags(QoS qos, bool retain, bool is_charged) {
+  return static_cast<std::uint8_t>(PackQosAndRetain(qos, retain) |
+                                   (is_charged ? kChargedFlag : 0U));
+}
+
+void ReadTargetFlags(FieldReader& in, QoS& qos, bool& retain, bool& is_charged) {
   const auto flags = in.Get<std::uint8_t>();
-  in.Demand(flags <= (3U | kRetainFlag));
+  in.Demand(flags <= (3U | kRetainFlag | kChargedFlag));
+  is_charged = (flags & kChargedFlag) != 0;
   Unpack(in, flags, qos, retain);
 }
 

@@ -9,9 +9,9 @@
 
 namespace tern::replica {
 
-// Bits 0-1 QoS, bit 2 RETAIN.
-[[nodiscard]] std::uint8_t PackQosAndRetain(mqtt::QoS qos, bool retain);
-void ReadQosAndRetain(FieldReader& in, mqtt::QoS& qos, bool& retain);
+// Bits 0-1 QoS, bit 2 RETAIN, bit 3 charged.
+[[nodiscard]] std::uint8_t PackTargetFlags(mqtt::QoS qos, bool retain, bool is_charged);
+void ReadTargetFlags(FieldReader& in, mqtt::QoS& qos, bool& retain, bool& is_charged);
 
 void Write(FieldWriter& out, const mqtt::MessageView& message);
 // Views into the bytes that are read.

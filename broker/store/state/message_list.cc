@@ -18,7 +18,8 @@ using PackedFields = std::array<std::uint64_t, 5>;
 PackedFields ToPackedFields(const QueuedMessage& entry) {
   const unsigned flags = static_cast<unsigned>(entry.qos) << 3U | (entry.retain ? 4U : 0U) |
                          (entry.received ? 2U : 0U) | (entry.grouped ? 1U : 0U);
-  return {entry.sequence, entry.expires_at_ms, entry.body, entry.cost, flags};
+  return {entry.sequence, entry.expires_at_ms, entry.body, entry.cost,
+          std::uint64_t{entry.payer} << 5U | flags};
 }
 
 void SetPackedFields(const PackedFields& fields, QueuedMessage& entry) {
@@ -26,7 +27,8 @@ void SetPackedFields(const PackedFields& fields, QueuedMessage& entry) {
   entry.expires_at_ms = fields[1];
   entry.body = fields[2];
   entry.cost = static_cast<std::uint32_t>(fields[3]);
-  entry.qos = static_cast<mqtt::QoS>(fields[4] >> 3U);
+  entry.qos = static_cast<mqtt::QoS>(fields[4] >> 3U & 3U);
+  entry.SetPayer(fields[4] >> 5U);
   entry.retain = (fields[4] & 4U) != 0;
   entry.received = (fields[4] & 2U) != 0;
   entry.grouped = (fields[4] & 1U) != 0;

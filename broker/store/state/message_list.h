@@ -51,9 +51,13 @@ struct QueuedMessage {
   BodyId body = 0;         // the payload, which `message` then lacks; 0 once received
   std::uint32_t cost = 0;  // MessageCost(), the body included
   mqtt::QoS qos = mqtt::QoS::k1;
-  bool retain = false;
-  bool received = false;
-  bool grouped = false;  // picked from a shared subscription
+  bool retain : 1 = false;
+  bool received : 1 = false;
+  bool grouped : 1 = false;  // picked from a shared subscription
+  // In a global session, the TenantCounts::Slot of the tenant that is charged for it, or 0.
+  std::uint32_t payer : 21 = 0;
+
+  void SetPayer(std::uint64_t slot) { payer = slot & 0x1F'FFFFU; }
 
   // Only the tables have it: Shard::NeedsPage().
   [[nodiscard]] bool away() const { return !message && !received; }
@@ -69,6 +73,8 @@ struct QueuedMessage {
                               : std::span<const std::uint32_t>();
   }
 };
+
+static_assert(sizeof(QueuedMessage) == 48);
 
 // Everything but `message` and `details`.
 [[nodiscard]] QueuedMessage CopyIndexEntry(const QueuedMessage& message);

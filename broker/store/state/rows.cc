@@ -38,6 +38,8 @@ constexpr std::uint8_t kOutboxBodyVersion = 3;
 constexpr std::uint8_t kNodePicksVersion = 4;
 // Of an item of the outbox with an expiry, which precedes a row of an earlier version.
 constexpr std::uint8_t kOutboxExpiryVersion = 5;
+// Of an index block with a message that is charged to a tenant.
+constexpr std::uint8_t kChargedBlockVersion = 3;
 constexpr std::uint8_t kPinned = 1;
 constexpr std::uint8_t kResident = 2;
 constexpr std::uint8_t kDurable = 1;
@@ -49,6 +51,7 @@ constexpr std::uint8_t kReceived = 8;
 constexpr std::uint8_t kGrouped = 16;
 constexpr std::uint8_t kExpires = 32;
 constexpr std::uint8_t kHasBody = 64;
+constexpr std::uint8_t kHasPayer = 128;
 constexpr std::uint8_t kInQueue = 1;
 // Place, flags and cost of a message in a block.
 constexpr std::size_t kPlacedBytesMin = 1 + 1 + 4;
@@ -111,8 +114,13 @@ void ReadNumbers(FieldReader& in, std::set<std::uint64_t>& numbers) {
   }
 }
 
-bool RefersToBody(std::span<const QueuedMessage> messages) {
-  return std::ranges::any_of(messages, [](const auto& message) { return message.body != 0; });
+std::uint8_t GetBlockVersion(std::span<const QueuedMessage> messages) {
+  std::uint8_t version = kRowVersion;
+  for (const QueuedMessage& message : messages) {
+    if (message.payer != 0) return kChargedBlockVersion;
+    if (message.body != 0) version = kBodyRowVersion;
+  }
+  return version;
 }
 
 BodyId ReadBodyId(FieldReader& in) {
@@ -371,25 +379,28 @@ Status DecodeRow(std::string_view value, QueueHead& head) {
   return DecodeVersions("a queue's index", value, kDroppedVersion, read);
 }
 
-std::string_view EncodeRow(FieldWriter& out, std::span<const QueuedMessage> block) {
+std::string_view EncodeRow(FieldWriter& out, std::span<const QueuedMessage> block,
+                           const TenantCounts& payers) {
   out.Clear();
-  out.Put(RefersToBody(block) ? kBodyRowVersion : kRowVersion);
+  out.Put(GetBlockVersion(block));
   for (const QueuedMessage& message : block) {
     const bool expires = message.expires_at_ms != kNeverMs;
     out.Put(static_cast<std::uint8_t>(message.sequence % kQueueBlock));
     out.Put(static_cast<std::uint8_t>(
         static_cast<unsigned>(message.qos) | (message.retain ? kRetain : 0U) |
         (message.received ? kReceived : 0U) | (message.grouped ? kGrouped : 0U) |
-        (expires ? kExpires : 0U) | (message.body != 0 ? kHasBody : 0U)));
+        (expires ? kExpires : 0U) | (message.body != 0 ? kHasBody : 0U) |
+        (message.payer != 0 ? kHasPayer : 0U)));
     out.Put(message.cost);
     if (expires) out.Put(message.expires_at_ms);
     if (message.body != 0) out.Put(message.body);
+    if (message.payer != 0) out.PutText(payers.GetName(message.payer));
   }
   return out.text();
 }
 
-Status DecodeRow(std::string_view value, std::uint64_t block,
-                 std::vector<QueuedMessage>& messages) {
+Status DecodeRow(std::string_view value, std::uint64_t block, std::vector<QueuedMessage>& messages,
+                 TenantCounts& payers) {
   const auto read = [&](std::uint8_t version, FieldReader& in) {
     const std::size_t before = messages.size();
     unsigned next_place = 0;
@@ -406,7 +417,7 @@ Status DecodeRow(std::string_view value, std::uint64_t block,
       message.cost = in.Get<std::uint32_t>();
       message.sequence = block * kQueueBlock + place;
       in.Demand(place >= next_place && place < kQueueBlock && message.sequence != 0 &&
-                (flags & kQosBits) <= 2 && flags < 2 * kHasBody);
+                (flags & kQosBits) <= 2);
       next_place = place + 1U;
       message.qos = static_cast<mqtt::QoS>(flags & kQosBits);
       message.retain = (flags & kRetain) != 0;
@@ -417,12 +428,16 @@ Status DecodeRow(std::string_view value, std::uint64_t block,
         in.Demand(message.expires_at_ms != kNeverMs);
       }
       if ((flags & kHasBody) != 0) message.body = ReadBodyId(in);
+      if ((flags & kHasPayer) != 0) {
+        message.SetPayer(payers.FindOrAdd(in.GetText()));
+        in.Demand(message.payer != 0);
+      }
       if (!in.ok()) return;
       messages.push_back(std::move(message));
     }
-    in.Demand((version == kBodyRowVersion) == RefersToBody(std::span(messages).subspan(before)));
+    in.Demand(version == GetBlockVersion(std::span(messages).subspan(before)));
   };
-  return DecodeVersions("a block of a queue's index", value, kBodyRowVersion, read);
+  return DecodeVersions("a block of a queue's index", value, kChargedBlockVersion, read);
 }
 
 std::string_view EncodeRow(FieldWriter& out, const QueuedMessage& message) {

@@ -66,7 +66,8 @@ std::string_view EncodeRow(FieldWriter& out, const SessionRecord& record);
 std::string_view EncodeRow(FieldWriter& out, const session::SubscriptionOptions& options);
 std::string_view EncodeRow(FieldWriter& out, const QueueHead& head);
 // The messages of one block.
-std::string_view EncodeRow(FieldWriter& out, std::span<const QueuedMessage> block);
+std::string_view EncodeRow(FieldWriter& out, std::span<const QueuedMessage> block,
+                           const TenantCounts& payers);
 // The message itself, which is in memory.
 std::string_view EncodeRow(FieldWriter& out, const QueuedMessage& message);
 std::string_view EncodeRow(FieldWriter& out, const ReceivedQos2& received);
@@ -83,7 +84,8 @@ Status DecodeRow(std::string_view value, SessionRecord& record);
 Status DecodeRow(std::string_view value, session::SubscriptionOptions& options);
 Status DecodeRow(std::string_view value, QueueHead& head);
 // Appends the messages of the block with this number, all away.
-Status DecodeRow(std::string_view value, std::uint64_t block, std::vector<QueuedMessage>& messages);
+Status DecodeRow(std::string_view value, std::uint64_t block, std::vector<QueuedMessage>& messages,
+                 TenantCounts& payers);
 // The message and its details alone.
 Status DecodeRow(std::string_view value, QueuedMessage& message);
 Status DecodeRow(std::string_view value, ReceivedQos2& received);

@@ -12,7 +12,10 @@ SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimi
                                         const std::optional<std::uint64_t>& now_ms) {
   message.cost = static_cast<std::uint32_t>(MessageCost(message.message->view()));
   if (message.body != 0) message.cost += young_.bodies.GetSize(message.body);
-  const auto is_full = [&] { return IsFull(limits, message.cost); };
+  const auto is_over_share = [&] {
+    return message.payer != 0 && ExceedsShare(message.payer, limits, message.cost);
+  };
+  const auto is_full = [&] { return IsFull(limits, message.cost) || is_over_share(); };
   Pushed result{0, 0, 0};
   if (is_full() && now_ms) {
     result.expired =
@@ -20,7 +23,7 @@ SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimi
   }
   while (is_full()) {
     if (limits.when_full == config::QueueFull::kRejectNewest ||
-        !DropOldest(in_flight_max, result.last_dropped)) {
+        !DropOldest(in_flight_max, is_over_share() ? message.payer : 0U, result.last_dropped)) {
       result.last_dropped = message.message;
       return result;
     }
@@ -30,7 +33,7 @@ SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimi
   waiting_bytes_ += message.cost;
   ++waiting_;
   ++young_.totals.queued;
-  young_.tenants.AddBytes(tenant_, message.cost);
+  Charge(message, {1, message.cost});
   if (message.expires_at_ms != kNeverMs) {
     ++young_.totals.expiring;
     first_expiry_ms_ = std::min(first_expiry_ms_, message.expires_at_ms);
@@ -41,6 +44,14 @@ SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimi
   messages_.Append(std::move(message));
   result.sequence = last_sequence_;
   return result;
+}
+
+bool SessionQueue::ExceedsShare(TenantCounts::Slot payer, const QueueLimits& limits,
+                                std::uint64_t cost) const {
+  return waiting_ > 0 &&
+         tenancy::ExceedsQueueShare(young_.tenants.GetCopies(*this, payer),
+                                    {waiting_, waiting_bytes_}, {limits.messages, limits.bytes},
+                                    cost, limits.when_full == config::QueueFull::kDropOldest);
 }
 
 std::uint64_t SessionQueue::RemoveExpired(std::uint64_t cutoff_ms, std::size_t in_flight_max) {
@@ -122,6 +133,7 @@ void SessionQueue::AddTo(StateHash& hash) const {
     hash.Add(static_cast<std::uint8_t>(message.received));
     hash.Add(static_cast<std::uint8_t>(message.grouped));
     if (message.body != 0) hash.Add(message.body);
+    if (message.payer != 0) hash.Add(young_.tenants.GetName(message.payer));
     if (!hash.with_texts() || !message.message) continue;
     hash.Add(message.group());
     for (const std::uint32_t identifier : message.identifiers()) hash.Add(identifier);
@@ -138,7 +150,7 @@ void SessionQueue::Release(QueuedMessage& message) {
   Uncount(message);
   Forget(message);
   --young_.totals.queued;
-  young_.tenants.AddBytes(tenant_, -std::uint64_t{message.cost});
+  Charge(message, -tenancy::Amount{1, message.cost});
   if (message.expires_at_ms != kNeverMs) --young_.totals.expiring;
 }
 
@@ -161,9 +173,13 @@ void SessionQueue::Uncount(const QueuedMessage& message) {
   waiting_bytes_ -= message.cost;
 }
 
-bool SessionQueue::DropOldest(std::size_t in_flight_max, session::MessageRef& dropped) {
-  for (auto at = messages_.At(in_flight_max); at; ++at) {
+bool SessionQueue::DropOldest(std::size_t in_flight_max, TenantCounts::Slot payer,
+                              session::MessageRef& dropped) {
+  std::size_t left = payer == 0 ? SIZE_MAX : tenancy::kOwnOldestSearchMax;
+  for (auto at = messages_.At(in_flight_max); at && left > 0; ++at) {
     if (!Waits(*at)) continue;
+    --left;
+    if (payer != 0 && at->payer != payer) continue;
     dropped = at->message;
     return Finish(at->sequence);
   }

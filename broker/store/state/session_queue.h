@@ -59,6 +59,12 @@ class SessionQueue {
   [[nodiscard]] bool IsFull(const QueueLimits& limits, std::uint64_t cost) const {
     return waiting_ >= limits.messages || (waiting_ > 0 && waiting_bytes_ + cost > limits.bytes);
   }
+  // The same, but also if the topic's tenant has used up its share of this queue.
+  [[nodiscard]] bool IsFullFor(std::string_view topic, const QueueLimits& limits,
+                               std::uint64_t cost) const {
+    return IsFull(limits, cost) ||
+           ExceedsShare(young_.tenants.Find(tenancy::SplitTopic(topic).tenant), limits, cost);
+  }
   void CountDropped(std::uint64_t messages) { dropped_ += messages; }
   // Each false when there is no such message (any more).
   bool Finish(std::uint64_t sequence);
@@ -126,7 +132,16 @@ class SessionQueue {
   // Its message is let go, or never was; `given` ones leave a row.
   void Forget(QueuedMessage& message);
   void Uncount(const QueuedMessage& message);
-  bool DropOldest(std::size_t in_flight_max, session::MessageRef& dropped);
+  // Of that payer, unless it is 0.
+  bool DropOldest(std::size_t in_flight_max, TenantCounts::Slot payer,
+                  session::MessageRef& dropped);
+  [[nodiscard]] bool ExceedsShare(TenantCounts::Slot payer, const QueueLimits& limits,
+                                  std::uint64_t cost) const;
+  void Charge(const QueuedMessage& message, const tenancy::Amount& change) {
+    if (message.payer != 0) [[unlikely]]
+      return young_.tenants.AddCopies(*this, message.payer, change);
+    young_.tenants.AddBytes(tenant_, change.bytes);
+  }
 
   YoungRows& young_;
   MessageList messages_;

@@ -52,7 +52,7 @@ void SessionQueue::Give(SessionId session, table::Batch& batch, FieldWriter& out
     }
     const std::string key = table::SessionPartKey(Number(session), block);
     if (!entries.empty()) {
-      batch.Put(Table::kQueueIndex, key, EncodeRow(out, std::span<const QueuedMessage>(entries)));
+      batch.Put(Table::kQueueIndex, key, EncodeRow(out, entries, young_.tenants));
     } else {
       batch.Delete(Table::kQueueIndex, key);
     }
@@ -72,7 +72,7 @@ void SessionQueue::Clear(SessionId session) {
   for (const std::uint64_t sequence : gone_) delete_row(sequence);
   for (const QueuedMessage& message : messages_) {
     if (message.message) young_.totals.queued_bytes -= message.memory_cost();
-    young_.tenants.AddBytes(tenant_, -std::uint64_t{message.cost});
+    Charge(message, -tenancy::Amount{1, message.cost});
     if (message.body != 0) young_.bodies.DropReference(message.body);
     if (message.expires_at_ms != kNeverMs) --young_.totals.expiring;
     if (message.sequence > given_up_to_) {
@@ -148,8 +148,9 @@ void SessionQueue::LoadHead(const QueueHead& head) {
 }
 
 Status SessionQueue::LoadBlock(std::uint64_t block, std::string_view value) {
-  Status status = messages_.Extend(
-      [&](std::vector<QueuedMessage>& messages) { return DecodeRow(value, block, messages); });
+  Status status = messages_.Extend([&](std::vector<QueuedMessage>& messages) {
+    return DecodeRow(value, block, messages, young_.tenants);
+  });
   messages_.Pack(messages_.last_sequence(), young_.totals.packed);
   return status;
 }
@@ -164,7 +165,7 @@ Status SessionQueue::FinishLoad() {
     }
     if (message.expires_at_ms != kNeverMs) ++young_.totals.expiring;
     first_expiry_ms_ = std::min(first_expiry_ms_, message.expires_at_ms);
-    young_.tenants.AddBytes(tenant_, message.cost);
+    Charge(message, {1, message.cost});
     if (!Waits(message)) continue;
     ++waiting_;
     waiting_bytes_ += message.cost;

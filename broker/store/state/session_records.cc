@@ -105,7 +105,7 @@ SessionRecords::Opened SessionRecords::Open(const OpenEntry& open, std::uint64_t
     // What ends the session publishes a will that still waits; a resume in time cancels it
     // [MQTT-3.1.3-9].
     if (record->will != nullptr && (ends || !record->durable)) PublishWill(*record);
-    record->will.reset();
+    TakeWill(*record);
     record->will_at_ms = kNeverMs;
     if (ends && record->durable) EndSession(*record);
   }
@@ -139,6 +139,7 @@ SessionRecords::Opened SessionRecords::Open(const OpenEntry& open, std::uint64_t
     record->will = std::make_unique<KeptWill>(KeptWill{open.will->delay_s,
                                                        session::MessageRef(open.will->message),
                                                        std::string(AsText(open.will->owner))});
+    young_.tenants.AddText(open.client_id, tenancy::WeighWill(open.will->message));
   }
   if (open.presence) {
     record->presence = std::make_unique<session::PresenceClaim>(*open.presence);
@@ -233,7 +234,7 @@ void SessionRecords::EndConnection(SessionRecord& record, bool publish_will, std
   record.incarnation = {};
   const std::uint32_t kept_s = record.durable ? record.expiry_s : 0;
   record.expires_at_ms = SecondsAfter(now_ms, kept_s, mqtt::kSessionNeverExpires);
-  if (!publish_will) record.will.reset();
+  if (!publish_will) TakeWill(record);
   if (record.will != nullptr) {
     // After the delay or with the end of the session, whichever comes first (section 3.1.3.2.2).
     const std::uint32_t delay_s = std::min(record.will->delay_s, kept_s);
@@ -300,11 +301,14 @@ SessionRecord& SessionRecords::Make(std::string_view client_id) {
 void SessionRecords::CountSession(SessionRecord& record) {
   ++young_.totals.sessions;
   record.queue.SetTenant(young_.tenants.AddSession(record.client_id));
+  young_.tenants.AddText(record.client_id, tenancy::WeighText(record.client_id.size()));
 }
 
 void SessionRecords::EndSession(SessionRecord& record) {
   using table::Table;
+  young_.tenants.AddText(record.client_id, -tenancy::WeighText(record.client_id.size()));
   for (const auto& [text, subscription] : record.subscriptions) {
+    young_.tenants.AddText(record.client_id, -tenancy::WeighFilter(text));
     if (!subscription.row.in_tables()) continue;
     young_.Delete(Table::kSubscriptions, table::SubscriptionKey(NumberOf(record), text));
   }
@@ -334,8 +338,14 @@ void SessionRecords::EndSession(SessionRecord& record) {
   Unlist(record);
 }
 
+std::unique_ptr<KeptWill> SessionRecords::TakeWill(SessionRecord& record) {
+  if (record.will == nullptr) return nullptr;
+  young_.tenants.AddText(record.client_id, -tenancy::WeighWill(record.will->message->view()));
+  return std::move(record.will);
+}
+
 void SessionRecords::PublishWill(SessionRecord& record) {
-  const std::unique_ptr<KeptWill> will = std::move(record.will);
+  const std::unique_ptr<KeptWill> will = TakeWill(record);
   record.will_at_ms = kNeverMs;
   Touch(record, Part::kRow);
   handlers_.publish(record, std::move(*will));

@@ -189,6 +189,7 @@ class SessionRecords {
   void CountSession(SessionRecord& record);
   void EndSession(SessionRecord& record);
   void PublishWill(SessionRecord& record);
+  std::unique_ptr<KeptWill> TakeWill(SessionRecord& record);
   void Number(SessionRecord& record);
   void SetDeadline(SessionRecord& record);
   void ClearDeadline(SessionRecord& record);

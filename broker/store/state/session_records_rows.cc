@@ -152,6 +152,9 @@ Status SessionRecords::LoadRecord(std::string_view client_id, std::string_view v
   if (!by_id_.emplace(record->id, record.get()).second)
     return DamagedSessions("two sessions have the same ID");
   if (record->durable) CountSession(*record);
+  if (record->will != nullptr) {
+    young_.tenants.AddText(client_id, tenancy::WeighWill(record->will->message->view()));
+  }
   const std::string_view key = record->client_id;
   by_client_.emplace_hint(by_client_.end(), key, std::move(record));
   return {};
@@ -172,6 +175,7 @@ Status SessionRecords::LoadSubscription(std::string_view key, std::string_view v
   record->subscriptions.Insert(key.substr(kNumberBytes), subscription);
   ++young_.totals.subscriptions;
   young_.tenants.AddSubscriptions(record->queue.tenant(), 1);
+  young_.tenants.AddText(record->client_id, tenancy::WeighFilter(key.substr(kNumberBytes)));
   return {};
 }
 

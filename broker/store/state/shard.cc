@@ -109,7 +109,8 @@ std::vector<Incarnation> Shard::Lives() const {
 
 void Shard::SessionEnded(SessionRecord& record) {
   streams_.ErasePositions(record.id);
-  if (clock_ && std::ranges::any_of(record.queue.messages(), &QueuedMessage::grouped)) {
+  const auto is_grouped = [](const QueuedMessage& queued) { return queued.grouped; };
+  if (clock_ && std::ranges::any_of(record.queue.messages(), is_grouped)) {
     applied_->expired += record.queue.RemoveExpired(message_ms(), 0);
   }
   std::uint64_t lost = 0;
@@ -156,6 +157,7 @@ void Shard::Do(const SubscribeEntry& subscribe) {
       record->subscriptions.Insert(item.filter, KeptSubscription{item.options, {}});
       ++young_.totals.subscriptions;
       young_.tenants.AddSubscriptions(record->queue.tenant(), 1);
+      young_.tenants.AddText(record->client_id, tenancy::WeighFilter(item.filter));
     }
     sessions_.Touch(*record, Part::kSubscriptions);
     young_.Add(item.filter.size());
@@ -202,6 +204,7 @@ void Shard::Do(const UnsubscribeEntry& unsubscribe) {
       streams_.ErasePositions(record->id, filter);
       --young_.totals.subscriptions;
       young_.tenants.AddSubscriptions(record->queue.tenant(), -1);
+      young_.tenants.AddText(record->client_id, -tenancy::WeighFilter(filter));
     }
     sessions_.CancelReplay(*record, filter);
     applied_->codes.push_back(existed ? Reason::kSuccess : Reason::kNoSubscriptionExisted);
@@ -274,6 +277,9 @@ void Shard::Enqueue(const EnqueueEntry& enqueue, const EnqueueEntry::Target& tar
   queued.qos = target.qos;
   queued.retain = target.retain;
   queued.grouped = !target.group.empty();
+  if (target.is_charged) [[unlikely]] {
+    queued.SetPayer(young_.tenants.FindOrAdd(tenancy::SplitTopic(enqueue.message.topic).tenant));
+  }
   if (queued.grouped || !target.identifiers.empty()) {
     queued.details = std::make_unique<QueuedMessage::Details>(
         QueuedMessage::Details{std::string(target.group), target.identifiers});

@@ -179,6 +179,7 @@ class Shard {
   [[nodiscard]] const StreamState& streams() const { return streams_; }
   [[nodiscard]] const ShardTotals& totals() const { return young_.totals; }
   [[nodiscard]] TenantCounts& tenant_counts() { return young_.tenants; }
+  [[nodiscard]] const TenantCounts& tenant_counts() const { return young_.tenants; }
   [[nodiscard]] std::uint64_t now_ms() const { return now_ms_; }
   // The time by which queued and retained messages expire.
   [[nodiscard]] std::uint64_t message_ms() const { return now_ms_ + downtime_ms(); }

@@ -14,6 +14,7 @@ constexpr std::string_view kUpgradeRowKey = "u";
 constexpr char kLogRow = 'l';
 constexpr char kQueueRow = 'q';
 constexpr char kReaderRow = 'r';
+constexpr char kTenantRow = 't';
 
 std::string MakePartitionRowKey(char kind, streams::PartitionKey key) {
   return kind + table::NumberKey(key.id) + table::NumberKey(key.partition);
@@ -56,7 +57,7 @@ void StreamState::WriteCheckpoint(table::Batch& batch) {
   for (const streams::Id id : dropped_) {
     const std::string from = table::NumberKey(id);
     batch.DeleteRange(table::Table::kStreamBlocks, from, table::AfterPrefix(from));
-    for (const char kind : {kLogRow, kQueueRow}) {
+    for (const char kind : {kLogRow, kQueueRow, kTenantRow}) {
       batch.DeleteRange(kTable, kind + from, table::AfterPrefix(kind + from));
     }
   }
@@ -80,6 +81,27 @@ void StreamState::WriteCheckpoint(table::Batch& batch) {
     batch.Put(kTable, MakeReaderRowKey(key.first, key.second),
               EncodeStreamRow(out, reader.position));
   }
+  WriteTenantSpans(batch);
+}
+
+void StreamState::WriteTenantSpans(table::Batch& batch) {
+  FieldWriter out;
+  for (auto& [key, tenants] : tenant_spans_) {
+    const std::string prefix = MakePartitionRowKey(kTenantRow, key);
+    const std::uint64_t oldest = GetLog(key).GetOldestOffset();
+    for (auto& [tenant, spans] : tenants) {
+      spans.EraseBefore(oldest);
+      if (spans.size() == 0) {
+        young_.Delete(table::Table::kStreamHeads, prefix + tenant);
+      } else if (std::exchange(spans.is_dirty, false)) {
+        out.Clear();
+        out.Put(kExtendedStreamRowVersion);
+        spans.Write(out);
+        batch.Put(table::Table::kStreamHeads, prefix + tenant, out.text());
+      }
+    }
+    std::erase_if(tenants, [](const auto& entry) { return entry.second.size() == 0; });
+  }
 }
 
 void StreamState::FinishCheckpoint(bool durable) {
@@ -91,6 +113,9 @@ void StreamState::FinishCheckpoint(bool durable) {
   }
   for (auto& [key, queue] : queues_) queue.is_dirty = true;
   for (auto& [key, reader] : readers_) reader.is_dirty = true;
+  for (auto& [key, tenants] : tenant_spans_) {
+    for (auto& [tenant, spans] : tenants) spans.is_dirty = true;
+  }
 }
 
 Status StreamState::Load(const table::Engine& engine, table::ShardId shard) {
@@ -126,6 +151,9 @@ Status StreamState::LoadRow(std::string_view key, std::string_view value) {
     for (const streams::Job& job : jobs) queue.jobs[job.offset] = job.failures;
   } else if (key.starts_with(kReaderRow) && key.size() > 9) {
     streams::GetField(in, readers_[{SessionId(partition.id), std::string(key.substr(9))}].position);
+  } else if (const auto prefix = MakePartitionRowKey(kTenantRow, partition);
+             key.starts_with(prefix)) {
+    tenant_spans_[partition][std::string(key.substr(prefix.size()))].Read(in);
   } else {
     in.Demand(false);
   }

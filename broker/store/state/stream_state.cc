@@ -36,9 +36,17 @@ bool StreamState::Append(const AppendEntry& entry, const mqtt::MessageView& mess
     record.original_time_us = entry.original_time_us;
     record.details = entry.details;
   }
+  const bool is_counted = tenancy::HasPrefix(message.topic) && is_upgraded();
+  const auto tenant = is_counted ? tenancy::SplitTopic(message.topic).tenant : std::string_view();
   for (const streams::PartitionKey key : entry.targets) {
-    EditLog(key).Append(record, is_upgraded(), entry.cause == AppendEntry::Cause::kImport,
-                        scratch_);
+    StreamLog& log = EditLog(key);
+    const streams::Position start = log.end();
+    log.Append(record, is_upgraded(), entry.cause == AppendEntry::Cause::kImport, scratch_);
+    if (tenant.empty()) continue;
+    SpansByTenant& tenants = tenant_spans_[key];
+    auto spans = tenants.find(tenant);
+    if (spans == tenants.end()) spans = tenants.emplace(tenant, TenantSpans()).first;
+    spans->second.Add(start.offset, log.end().bytes - start.bytes);
   }
   return true;
 }
@@ -139,6 +147,7 @@ void StreamState::Apply(const DropStreamEntry& entry) {
   for (auto log = logs_.lower_bound({entry.id}); log != logs_.end() && log->first.id == entry.id;) {
     log->second.Trim(log->second.end());
     log->second.RemoveAllKept();
+    tenant_spans_.erase(log->first);
     log = logs_.erase(log);
   }
   for (auto next = queues_.lower_bound({entry.id});

@@ -18,6 +18,7 @@
 #include "broker/store/state/state_hash.h"
 #include "broker/store/state/stream_entries.h"
 #include "broker/store/state/stream_log.h"
+#include "broker/store/state/tenant_spans.h"
 #include "broker/store/state/young_rows.h"
 
 namespace tern::replica {
@@ -49,6 +50,8 @@ class StreamState {
     std::vector<std::uint64_t> position;
     bool is_dirty = true;
   };
+
+  using SpansByTenant = std::map<std::string, TenantSpans, std::less<>>;
 
   explicit StreamState(YoungRows& young) : young_(young) {}
 
@@ -88,6 +91,10 @@ class StreamState {
     return queues_;
   }
   [[nodiscard]] const std::map<ReaderKey, Reader>& readers() const { return readers_; }
+  // Of the partitions that have got tenants' records since the upgrade.
+  [[nodiscard]] const std::map<streams::PartitionKey, SpansByTenant>& tenant_spans() const {
+    return tenant_spans_;
+  }
   // Of the records in memory.
   [[nodiscard]] std::uint64_t dirty_bytes() const { return dirty_bytes_; }
 
@@ -111,12 +118,14 @@ class StreamState {
   [[nodiscard]] bool Keep(streams::PartitionKey key, std::span<const std::uint8_t> bytes);
   // Removes the partition's record if it is kept and no longer a job of any queue.
   void MaybeRelease(streams::PartitionKey key, std::uint64_t offset);
+  void WriteTenantSpans(table::Batch& batch);
   Status LoadRow(std::string_view key, std::string_view value);
 
   YoungRows& young_;
   std::map<streams::PartitionKey, StreamLog> logs_;
   std::map<streams::PartitionKey, QueuePosition> queues_;
   std::map<ReaderKey, Reader> readers_;
+  std::map<streams::PartitionKey, SpansByTenant> tenant_spans_;
   std::optional<std::uint64_t> uncounted_ms_;  // the shard's downtime at the upgrade
   std::vector<streams::Id> dropped_;           // whose rows the tables may still have
   std::size_t dropped_in_checkpoint_ = 0;

@@ -28,7 +28,30 @@ void TenantCounts::AddSubscriptions(Slot slot, std::int64_t change) {
 
 void TenantCounts::AddRetained(std::string_view topic, std::uint64_t change) {
   if (change == 0 || !topic.starts_with(tenancy::kPrefix)) return;
-  AddBytes(FindOrAdd(tenancy::SplitTopic(topic).tenant), change);
+  const Slot slot = FindOrAdd(tenancy::SplitTopic(topic).tenant);
+  AddBytes(slot, change);
+  if (slot != 0) Edit(slot).usage.retained_bytes += change;
+}
+
+void TenantCounts::AddText(std::string_view client_id, std::uint64_t change) {
+  const Slot slot = change == 0 ? 0 : FindOrAdd(tenancy::SplitName(client_id).tenant);
+  if (slot == 0) return;
+  AddBytes(slot, change);
+  Edit(slot).usage.text_bytes += change;
+  has_new_counts_ = true;
+}
+
+void TenantCounts::AddCopies(const SessionQueue& queue, Slot slot, const tenancy::Amount& change) {
+  AddBytes(slot, change.bytes);
+  Edit(slot).usage.global_bytes += change.bytes;
+  const auto copies = copies_.try_emplace({&queue, slot}).first;
+  copies->second = copies->second + change;
+  if (copies->second.messages == 0) copies_.erase(copies);
+}
+
+tenancy::Amount TenantCounts::GetCopies(const SessionQueue& queue, Slot slot) const {
+  const auto found = copies_.find({&queue, slot});
+  return found == copies_.end() ? tenancy::Amount() : found->second;
 }
 
 void TenantCounts::AddDrops(std::string_view client_id, std::uint64_t count) {
@@ -56,7 +79,7 @@ void TenantCounts::TakeChanges(Changes* changes) {
 
 TenantCounts::Slot TenantCounts::FindOrAdd(std::string_view tenant) {
   if (tenant.empty()) return 0;
-  if (const auto found = rows_.find(tenant); found != rows_.end()) return found->second.slot;
+  if (const Slot known = Find(tenant)) return Edit(known).slot;
   if (free_.empty()) {
     slots_.push_back(rows_.end());
     free_.push_back(static_cast<Slot>(slots_.size()));
@@ -64,7 +87,7 @@ TenantCounts::Slot TenantCounts::FindOrAdd(std::string_view tenant) {
   const Slot slot = free_.back();
   free_.pop_back();
   slots_[slot - 1] = rows_.emplace(tenant, Row{{}, 0, slot}).first;
-  return slot;
+  return Edit(slot).slot;
 }
 
 TenantCounts::Row& TenantCounts::Edit(Slot slot) {

@@ -1,5 +1,5 @@
-// What a shard holds under each tenant's prefix, counted while it loads and applies. It is no part
-// of the replicated state, and does not know which tenants exist.
+// What a shard holds under each tenant's prefix, counted while it loads and applies. It follows
+// from the replicated state, and does not know which tenants exist.
 #pragma once
 
 #include <cstdint>
@@ -7,11 +7,15 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/tenancy/usage/figures.h"
+#include "broker/tenancy/usage/share.h"
 
 namespace tern::replica {
+
+class SessionQueue;
 
 class TenantCounts {
  public:
@@ -28,6 +32,19 @@ class TenantCounts {
     if (slot != 0) Edit(slot).usage.bytes += change;
   }
   void AddRetained(std::string_view topic, std::uint64_t change);
+  // See tenancy::WeighText().
+  void AddText(std::string_view client_id, std::uint64_t change);
+  // The tenant's messages in the queue of a global session.
+  void AddCopies(const SessionQueue& queue, Slot slot, const tenancy::Amount& change);
+  [[nodiscard]] tenancy::Amount GetCopies(const SessionQueue& queue, Slot slot) const;
+  [[nodiscard]] bool has_copies() const { return !copies_.empty(); }
+  [[nodiscard]] Slot Find(std::string_view tenant) const {
+    const auto found = rows_.find(tenant);
+    return found == rows_.end() ? 0 : found->second.slot;
+  }
+  // The tenant then counts as changed. 0 for an empty name.
+  Slot FindOrAdd(std::string_view tenant);
+  [[nodiscard]] std::string_view GetName(Slot slot) const { return slots_[slot - 1]->first; }
   // Only the leader counts these.
   void AddDrops(std::string_view client_id, std::uint64_t count);
 
@@ -47,10 +64,10 @@ class TenantCounts {
   };
   using Rows = std::map<std::string, Row, std::less<>>;
 
-  [[nodiscard]] Slot FindOrAdd(std::string_view tenant);
   [[nodiscard]] Row& Edit(Slot slot);
 
   Rows rows_;
+  std::map<std::pair<const SessionQueue*, Slot>, tenancy::Amount> copies_;
   std::vector<Rows::iterator> slots_;  // from slot 1
   std::vector<Slot> free_;
   std::vector<Slot> changed_;

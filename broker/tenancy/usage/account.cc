@@ -14,6 +14,7 @@ constexpr std::uint64_t kWaiterRetryMs = 100;
 // A reservation waits this long for other reservations to be settled, and for silent nodes.
 constexpr std::uint64_t kContendedWaitMsMax = 2000;
 constexpr std::uint64_t kReservationWaitMsMax = 10'000;
+constexpr std::uint64_t kOverdraftBytesMin = std::uint64_t{64} << 20U;
 
 }  // namespace
 
@@ -47,10 +48,12 @@ void Account::Add(const Figures& change) {
 void Account::SetStored(std::uint32_t loop, const Stored& stored, std::uint64_t stream_bytes) {
   const auto& [usage, coverage] = stored;
   const Stored before = std::exchange(stored_[loop], stored).value_or(Stored());
-  Change(figure::kInShards, usage.sessions - before.usage.sessions, GetReportDelayMs(kSessions));
-  Change(figure::kInShards + 1, usage.subscriptions - before.usage.subscriptions,
-         GetReportDelayMs(kSubscriptions));
-  Change(figure::kInShards + 2, usage.bytes - before.usage.bytes, kLazyReportMs);
+  for (const auto& [member, index] : kShardFigures) {
+    std::uint64_t delay_ms = member == &ShardUsage::text_bytes ? kPromptReportMs : kLazyReportMs;
+    if (member == &ShardUsage::sessions) delay_ms = GetReportDelayMs(kSessions);
+    if (member == &ShardUsage::subscriptions) delay_ms = GetReportDelayMs(kSubscriptions);
+    Change(index, usage.*member - before.usage.*member, delay_ms);
+  }
   Change(figure::kCoverage, coverage - before.coverage, kPromptReportMs);
   if (loop == 0) stream_bytes_ = stream_bytes;
   has_counted_shards_ = std::ranges::all_of(stored_, &std::optional<Stored>::has_value);
@@ -58,15 +61,13 @@ void Account::SetStored(std::uint32_t loop, const Stored& stored, std::uint64_t 
 
 // While a shard changes its leader, no node reports it, or two do.
 void Account::SumShards() {
-  const ShardUsage sum{totals_[figure::kInShards], totals_[figure::kInShards + 1],
-                       totals_[figure::kInShards + 2]};
   const std::uint64_t coverage = totals_[figure::kCoverage];
-  if (coverage == context_.full_coverage) {
-    in_shards_ = sum;
-  } else if (coverage / WeighShard(0) < context_.full_coverage / WeighShard(0)) {
-    in_shards_ = {std::max(in_shards_.sessions, sum.sessions),
-                  std::max(in_shards_.subscriptions, sum.subscriptions),
-                  std::max(in_shards_.bytes, sum.bytes)};
+  for (const auto& [member, index] : kShardFigures) {
+    if (coverage == context_.full_coverage) {
+      in_shards_.*member = totals_[index];
+    } else if (coverage / WeighShard(0) < context_.full_coverage / WeighShard(0)) {
+      in_shards_.*member = std::max(in_shards_.*member, totals_[index]);
+    }
   }
 }
 
@@ -81,13 +82,26 @@ std::uint64_t Account::GetUsed(Quota quota) const {
 }
 
 Usage Account::GetUsage() const {
-  return {GetUsed(kConnections), GetUsed(kSessions), GetUsed(kSubscriptions),
-          in_shards_.bytes + stream_bytes_, totals_};
+  Usage usage{GetUsed(kConnections), GetUsed(kSessions), GetUsed(kSubscriptions), GetStoredBytes(),
+              totals_};
+  const std::uint64_t outside_sessions = in_shards_.retained_bytes + in_shards_.global_bytes;
+  usage.stored_by_kind = {in_shards_.bytes - std::min(in_shards_.bytes, outside_sessions),
+                          in_shards_.retained_bytes, stream_bytes_,
+                          totals_[figure::kClientBacklog] + totals_[figure::kClientTexts],
+                          in_shards_.global_bytes};
+  return usage;
 }
 
-bool Account::IsFull() const {
+std::uint64_t Account::GetStoredBytes() const {
+  return in_shards_.bytes + stream_bytes_ + totals_[figure::kClientBacklog] +
+         totals_[figure::kClientTexts];
+}
+
+Fullness Account::GetFullness() const {
   const std::uint64_t limit = tenant_.quotas.max_stored_bytes;
-  return limit != 0 && in_shards_.bytes + stream_bytes_ >= limit;
+  if (limit == 0 || GetStoredBytes() < limit) return Fullness::kHasRoom;
+  return GetStoredBytes() - limit > std::max(limit / 4, kOverdraftBytesMin) ? Fullness::kOverdrawn
+                                                                            : Fullness::kFull;
 }
 
 // ---- Reservations -----------------------------------------------------------------------------
@@ -218,12 +232,14 @@ bool Account::IsAcknowledged(std::uint64_t version) const {
 void Account::UpdatePeers(bool is_new_incarnation) {
   std::erase_if(peers_, [this](const auto& entry) {
     if (context_.peers.contains(entry.first)) return false;
-    for (std::size_t i = 0; i < figure::kDrawn; ++i) totals_[i] -= entry.second.figures[i];
+    for (std::size_t i = 0; i < figure::kCount; ++i) {
+      if (i < figure::kDrawn || i >= figure::kTotalsEnd) totals_[i] -= entry.second.figures[i];
+    }
     return true;
   });
   if (is_new_incarnation) {
     // The others keep what the previous one has counted.
-    std::fill(own_.begin() + figure::kDrawn, own_.end(), 0);
+    std::fill(own_.begin() + figure::kDrawn, own_.begin() + figure::kTotalsEnd, 0);
     for (auto& entry : peers_) entry.second.version = entry.second.acknowledged = 0;
   }
   for (const auto& entry : context_.peers) {
@@ -255,11 +271,13 @@ void Account::WriteRows(std::map<std::uint64_t, Report>& reports) {
     due_ms_ = HasWaiters() ? context_.now_ms + kWaiterRetryMs : UINT64_MAX;
     unreported_draws_us_ = 0;
   }
+  Figures figures = own_;
+  if (!context_.has_format_13) std::fill(figures.begin() + figure::kTotalsEnd, figures.end(), 0);
   for (auto& [incarnation, peer] : peers_) {
     const bool is_behind = is_due && peer.acknowledged < version_;
     if (!std::exchange(peer.wants_reply, false) && !is_behind) continue;
     reports[incarnation].rows.push_back(
-        {tenant_.name, tenant_.id, version_, peer.version, is_behind, own_});
+        {tenant_.name, tenant_.id, version_, peer.version, is_behind, figures});
     if (is_behind) ReportWithin(kLazyReportMs);
   }
 }

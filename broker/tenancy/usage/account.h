@@ -15,6 +15,7 @@
 #include "broker/tenancy/tenant.h"
 #include "broker/tenancy/usage/rate_bucket.h"
 #include "broker/tenancy/usage/report.h"
+#include "broker/tenancy/usage/share.h"
 #include "storage/base/counter.h"
 
 namespace tern::tenancy {
@@ -25,6 +26,13 @@ struct AccountContext {
   std::uint64_t full_coverage = 0;
   std::uint64_t now_ms = 0;
   Gauge waiting;  // reservations
+  bool has_format_13 = false;
+};
+
+enum class Fullness : std::uint8_t {
+  kHasRoom,
+  kFull,       // It has reached max_stored_bytes.
+  kOverdrawn,  // What is never rejected, such as wills, has taken it far beyond that.
 };
 
 // Called under the Ledger's mutex, on any thread; it should only post to its own loop.
@@ -84,7 +92,8 @@ class Account {
   // Ends the round and answers the waiters, as far as the figures allow.
   void Advance();
   [[nodiscard]] Usage GetUsage() const;
-  [[nodiscard]] bool IsFull() const;
+  [[nodiscard]] std::uint64_t GetStoredBytes() const;
+  [[nodiscard]] Fullness GetFullness() const;
 
   void Change(std::size_t index, std::uint64_t change, std::uint64_t report_delay_ms);
   void ReportWithin(std::uint64_t delay_ms);
@@ -120,9 +129,15 @@ class Account {
 
   // The Ledger's.
   bool is_deleted_ = false;
-  bool is_listed_full_ = false;
+  Fullness listed_fullness_ = Fullness::kHasRoom;
+  std::uint64_t text_bytes_ = 0;
   std::uint64_t scheduled_ms_ = UINT64_MAX;
   std::array<std::uint64_t, kQuotaKeys.size()> next_log_ms_ = {};
+  struct ExceededShare {
+    std::uint64_t listed_until_ms = 0;
+    std::uint64_t next_log_ms = 0;
+  };
+  std::array<ExceededShare, kResourceNames.size()> exceeded_shares_ = {};
 };
 
 }  // namespace tern::tenancy

@@ -15,8 +15,16 @@ constexpr std::uint64_t kQuotaLogIntervalMs = 60'000;
 
 }  // namespace
 
-bool FullTenants::LookUp(std::string_view topic) const {
-  return names_->contains(SplitTopic(topic).tenant);
+Fullness FullTenants::LookUp(std::string_view topic) const {
+  const auto found = names_->find(SplitTopic(topic).tenant);
+  return found == names_->end() ? Fullness::kHasRoom : found->second;
+}
+
+TenantNames FullTenants::List() const {
+  TenantNames names;
+  if (names_ == nullptr) return names;
+  for (const auto& entry : *names_) names.insert(entry.first);
+  return names;
 }
 
 Ledger::Ledger(std::uint32_t shards, std::uint32_t loops) : uncounted_(loops) {
@@ -71,8 +79,14 @@ std::unique_lock<std::mutex> Ledger::LockAt(std::uint64_t now_ms) {
 bool Ledger::Advance(Account& account) {
   account.Advance();
   const std::string& name = account.tenant_.name;
-  if (std::exchange(account.is_listed_full_, account.IsFull()) != account.IsFull()) {
-    if (full_.erase(name) == 0) full_.insert(name);
+  const std::uint64_t text_bytes =
+      account.is_deleted_ ? 0
+                          : account.in_shards_.text_bytes + account.totals_[figure::kClientTexts];
+  text_bytes_ += text_bytes - std::exchange(account.text_bytes_, text_bytes);
+  const Fullness fullness = account.GetFullness();
+  if (std::exchange(account.listed_fullness_, fullness) != fullness) {
+    full_.erase(name);
+    if (fullness != Fullness::kHasRoom) full_[name] = fullness;
     shared_full_.reset();
     full_revision_.Add();
     counters_.full.Set(std::ssize(full_));
@@ -156,10 +170,43 @@ void Ledger::CountRejections(Account& account, std::size_t quota, std::uint64_t 
              {"suppressed", admitted->suppressed}});
 }
 
+bool Ledger::AddText(Account& account, std::uint64_t bytes, std::uint64_t limit_bytes,
+                     std::uint64_t now_ms) {
+  const auto lock = LockAt(now_ms);
+  if (ExceedsShare(account.text_bytes_ + bytes, text_bytes_ + bytes, limit_bytes)) {
+    CountExceededShare(account, Resource::kMemory);
+    return false;
+  }
+  account.Change(figure::kClientTexts, bytes, /*report_delay_ms=*/0);
+  AdvanceAndWake(account);
+  return true;
+}
+
+void Ledger::RecordExceededShare(std::string_view tenant, Resource resource, std::uint64_t now_ms) {
+  const auto lock = LockAt(now_ms);
+  const auto found = accounts_.find(tenant);
+  if (found != accounts_.end()) CountExceededShare(*found->second, resource);
+}
+
+void Ledger::CountExceededShare(Account& account, Resource resource) {
+  const auto index = static_cast<std::size_t>(resource);
+  counters_.shares_exceeded[index].Add();
+  Account::ExceededShare& exceeded = account.exceeded_shares_[index];
+  exceeded.listed_until_ms = context_.now_ms + kQuotaLogIntervalMs;
+  if (context_.now_ms < exceeded.next_log_ms) return;
+  const auto admitted = lines_.Admit(std::chrono::milliseconds(context_.now_ms));
+  if (!admitted) return;
+  exceeded.next_log_ms = exceeded.listed_until_ms;
+  log::Warn("a tenant has used up its share of a resource; see 'ternctl health'",
+            {{"tenant", account.tenant_.name},
+             {"resource", kResourceNames[index]},
+             {"suppressed", admitted->suppressed}});
+}
+
 void Ledger::CopyFull(FullTenants& held) {
   const std::lock_guard lock(mutex_);
   if (shared_full_ == nullptr && !full_.empty()) {
-    shared_full_ = std::make_shared<const TenantNames>(full_);
+    shared_full_ = std::make_shared<const FullnessByTenant>(full_);
   }
   held.names_ = shared_full_;
   held.revision_ = full_revision_.Value();
@@ -175,6 +222,16 @@ void Ledger::SetNodes(std::uint64_t self, std::map<std::uint64_t, bool> peers,
   for (const auto& entry : accounts_) {
     entry.second->UpdatePeers(is_new_incarnation);
     Advance(*entry.second);
+  }
+}
+
+void Ledger::UseFormat13() {
+  const std::lock_guard lock(mutex_);
+  if (std::exchange(context_.has_format_13, true)) return;
+  for (const auto& entry : accounts_) {
+    ++entry.second->version_;
+    entry.second->ReportWithin(0);
+    AdvanceAndWake(*entry.second);
   }
 }
 
@@ -237,6 +294,19 @@ bool Ledger::ReadReport(std::span<const std::uint8_t> bytes, std::uint64_t now_m
     Advance(*found->second);
   }
   return true;
+}
+
+std::vector<std::pair<std::string, Resource>> Ledger::ListExceededShares(
+    std::uint64_t now_ms) const {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::pair<std::string, Resource>> list;
+  for (const auto& [name, account] : accounts_) {
+    for (std::size_t index = 0; index < kResourceNames.size(); ++index) {
+      if (now_ms >= account->exceeded_shares_[index].listed_until_ms) continue;
+      list.emplace_back(name, static_cast<Resource>(index));
+    }
+  }
+  return list;
 }
 
 Usage Ledger::Read(std::string_view tenant) const {

@@ -20,6 +20,7 @@
 
 #include "broker/mqtt/message.h"
 #include "broker/tenancy/usage/account.h"
+#include "broker/tenancy/usage/share.h"
 #include "storage/base/line_limit.h"
 
 namespace tern::tenancy {
@@ -28,22 +29,32 @@ inline constexpr const char* kTenantIsFull =
     "cannot store the message: the tenant has reached max_stored_bytes";
 
 using TenantNames = std::set<std::string, std::less<>>;
+using FullnessByTenant = std::map<std::string, Fullness, std::less<>>;
 
 // One loop's copy of the tenants that have reached max_stored_bytes.
 class FullTenants {
  public:
   // By a qualified topic.
   [[nodiscard]] bool Contains(std::string_view topic) const {
-    return names_ != nullptr && LookUp(topic);
+    return names_ != nullptr && LookUp(topic) != Fullness::kHasRoom;
   }
-  [[nodiscard]] TenantNames List() const { return names_ == nullptr ? TenantNames() : *names_; }
+  [[nodiscard]] bool IsOverdrawn(std::string_view topic) const {
+    return names_ != nullptr && LookUp(topic) == Fullness::kOverdrawn;
+  }
+  // Whether a queue or global stream must not keep a message that could not be rejected.
+  [[nodiscard]] bool ForbidsCopy(const mqtt::MessageView& message) const {
+    if (names_ == nullptr) return false;
+    if (message.retain && message.payload.empty()) return IsOverdrawn(message.topic);
+    return message.qos == mqtt::QoS::k0 && Contains(message.topic);
+  }
+  [[nodiscard]] TenantNames List() const;
 
  private:
   friend class Ledger;
-  [[nodiscard]] bool LookUp(std::string_view topic) const;
+  [[nodiscard]] Fullness LookUp(std::string_view topic) const;
 
   std::uint64_t revision_ = 0;
-  std::shared_ptr<const TenantNames> names_;  // null: none
+  std::shared_ptr<const FullnessByTenant> names_;  // null: none
 };
 
 class Ledger {
@@ -51,6 +62,7 @@ class Ledger {
   // Of this node.
   struct Counters {
     std::array<Counter, kQuotaKeys.size()> rejections;
+    std::array<Counter, kResourceNames.size()> shares_exceeded;
     Gauge full;  // tenants
   };
 
@@ -90,6 +102,11 @@ class Ledger {
   void SetPaused(Account& account, Credit& credit, std::uint64_t paused, std::uint64_t now_ms);
   // Counts traffic and rejections, and logs the latter.
   void Add(Account& account, const Figures& change, std::uint64_t now_ms);
+  // Adds to figure::kClientTexts, unless that exceeds the tenant's share of `limit_bytes`.
+  [[nodiscard]] bool AddText(Account& account, std::uint64_t bytes, std::uint64_t limit_bytes,
+                             std::uint64_t now_ms);
+  // Counts and logs that the tenant was denied more of a resource.
+  void RecordExceededShare(std::string_view tenant, Resource resource, std::uint64_t now_ms);
   // Takes the lock only if `held` is outdated.
   void Refresh(FullTenants& held) {
     if (held.revision_ != full_revision_.Value()) [[unlikely]]
@@ -100,6 +117,8 @@ class Ledger {
 
   // Incarnations: this node's, or 0, and the others' with whether they are up.
   void SetNodes(std::uint64_t self, std::map<std::uint64_t, bool> peers, std::uint64_t now_ms);
+  // All nodes understand the figures of that format.
+  void UseFormat13();
   // What the shards that this loop leads hold of a tenant, and the limits of its streams.
   void SetStored(std::string_view tenant, const ShardUsage& usage, std::uint64_t coverage,
                  std::uint64_t stream_bytes, std::uint64_t now_ms, std::uint32_t loop = 0);
@@ -118,6 +137,9 @@ class Ledger {
   // ---- For the admin API ----
 
   [[nodiscard]] Usage Read(std::string_view tenant) const;
+  // Those of the last minute on this node.
+  [[nodiscard]] std::vector<std::pair<std::string, Resource>> ListExceededShares(
+      std::uint64_t now_ms) const;
   [[nodiscard]] const Counters& counters() const { return counters_; }
   [[nodiscard]] const Gauge& waiting() const { return context_.waiting; }
 
@@ -134,6 +156,7 @@ class Ledger {
   void AdvanceAndWake(Account& account);
   void Delete(Account& account);
   void CopyFull(FullTenants& held);
+  void CountExceededShare(Account& account, Resource resource);
   void CountRejections(Account& account, std::size_t quota, std::uint64_t count);
 
   // Read without the mutex, the first for each message.
@@ -151,8 +174,9 @@ class Ledger {
   std::map<std::pair<std::uint64_t, std::string_view>, Account*> schedule_;  // by due time
   std::vector<Uncounted> uncounted_;                                         // by loop
   std::uint64_t next_page_ms_ = 0;
-  TenantNames full_;
-  std::shared_ptr<const TenantNames> shared_full_;  // made on demand
+  FullnessByTenant full_;
+  std::shared_ptr<const FullnessByTenant> shared_full_;  // made on demand
+  std::uint64_t text_bytes_ = 0;                         // of all tenants
   log::LineLimit lines_{10};
   Counters counters_;
 };

@@ -9,6 +9,7 @@ namespace {
 constexpr std::uint8_t kTenantReportKind = 2;
 constexpr std::size_t kReportRowBytesMin = 3 + 3 * 8 + 4;
 constexpr std::uint32_t kWantsReplyBit = 1U << 31U;
+static_assert(figure::kCount == 31, "each other bit stands for a figure");
 
 }  // namespace
 
@@ -41,7 +42,7 @@ std::optional<Report> DecodeReport(std::span<const std::uint8_t> bytes) {
   for (Report::Row& row : report.rows) {
     row = {in.GetText(), in.Get<std::uint64_t>(), in.Get<std::uint64_t>(), in.Get<std::uint64_t>()};
     const auto bits = in.Get<std::uint32_t>();
-    in.Demand(IsValidName(row.tenant) && (bits & ~kWantsReplyBit) >> figure::kCount == 0);
+    in.Demand(IsValidName(row.tenant));
     row.wants_reply = (bits & kWantsReplyBit) != 0;
     for (std::size_t i = 0; i < figure::kCount; ++i) {
       if ((bits >> i & 1U) != 0) row.figures[i] = in.Get<std::uint64_t>();

@@ -73,10 +73,19 @@ void RecountStored(const replica::StoreView& store, std::string_view tenant,
   for (const replica::ShardView& shard : store.own()) {
     if (!shard.leads()) continue;
     for (const auto& [client_id, record] : shard.state().sessions().all()) {
-      if (!record->durable || tenancy::SplitName(client_id).tenant != tenant) continue;
+      const bool is_own = tenancy::SplitName(client_id).tenant == tenant;
+      if (is_own && record->will != nullptr) {
+        usage.stored_bytes += tenancy::WeighWill(record->will->message->view());
+      }
+      for (const auto& message : record->queue.messages()) {
+        const auto& counts = shard.state().tenant_counts();
+        if (message.payer != 0 ? counts.GetName(message.payer) == tenant : is_own) {
+          usage.stored_bytes += message.cost;
+        }
+      }
+      if (!record->durable || !is_own) continue;
       ++usage.sessions;
       usage.subscriptions += record->subscriptions.size();
-      for (const auto& message : record->queue.messages()) usage.stored_bytes += message.cost;
     }
     for (const auto& [topic, value] : shard.state().retained().values()) {
       if (tenancy::SplitTopic(topic).tenant != tenant) continue;

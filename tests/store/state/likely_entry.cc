@@ -136,6 +136,7 @@ EntryFields LikelyEntry::Enqueue(const Shard& shard) {
     target.retain = Below(2) == 0;
     if (Below(3) == 0) target.group = "$share/g/a";
     if (Below(3) == 0) target.identifiers = {7, 9};
+    target.is_charged = prefixes_.size() > 1 && Below(2) == 0;
     enqueue.targets.push_back(std::move(target));
   }
   return enqueue;

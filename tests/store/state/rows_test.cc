@@ -135,12 +135,20 @@ std::vector<Sample> Samples() {
   });
   queued.sequence = 64;
   queued.expires_at_ms = 5;
-  add("block", std::span<const QueuedMessage>(&queued, 1), [](std::string_view value) {
-    std::vector<QueuedMessage> messages;
-    return DecodeRow(value, 1, messages);
-  });
+  const auto add_block = [&](const char* what) {
+    FieldWriter row;
+    samples.push_back({what, std::string(EncodeRow(row, {&queued, 1}, young.tenants)),
+                       [](std::string_view value) {
+                         std::vector<QueuedMessage> messages;
+                         TenantCounts payers;
+                         return DecodeRow(value, 1, messages, payers);
+                       }});
+  };
+  add_block("block");
   queued.body = item.body = retained.body = 7;
-  add("block, version 2", std::span<const QueuedMessage>(&queued, 1), samples.back().decode);
+  add_block("block, version 2");
+  queued.SetPayer(young.tenants.FindOrAdd("acme"));
+  add_block("block, version 3");
   add("outbox, version 3", item, plain(ShardOutbox::Item{}));
   item.expires_at_ms = 9;
   add("outbox, version 5", item, plain(ShardOutbox::Item{}));
@@ -174,7 +182,8 @@ TEST(Rows, ThatEndEarlyGoOnOrAreNewerAreRefused) {
 TEST(Rows, ABlockOutOfOrderIsRefused) {
   std::vector<QueuedMessage> messages;
   const auto decode = [&](std::string_view value, std::uint64_t block) {
-    return DecodeRow(value, block, messages).kind();
+    TenantCounts payers;
+    return DecodeRow(value, block, messages, payers).kind();
   };
   const std::string one("\x01\x05\x01\x01\0\0\0", 7);
   EXPECT_EQ(decode(one + one.substr(1), 0), Status::Kind::kCorrupt) << "twice the same place";

@@ -1,0 +1,290 @@
+// What a tenant is charged for, and how resources are divided among tenants (G13), on virtual time.
+
+#include "broker/auth/account_source.h"
+#include "broker/auth/acl_file.h"
+#include "tests/session/hook_rig.h"
+
+namespace tern::session {
+namespace {
+
+using mqtt::QoS;
+using mqtt::Reason;
+using testing::ElementsAre;
+using testing::SizeIs;
+
+class TenantShares : public testing::Test {
+ protected:
+  // Only the tenant "loud" has a quota.
+  void Start(std::uint64_t max_stored_bytes = 0) {
+    auto accounts = std::make_shared<auth::Accounts>(*source_.Get());
+    ++accounts->revision;
+    accounts->tenants.Put({"loud", 1, {.max_stored_bytes = max_stored_bytes}});
+    accounts->tenants.Put({"quiet", 2});
+    accounts->reserves_tenant_prefix = true;
+    source_.Publish(accounts);
+    options_.accounts = &source_;
+    options_.pressure = &pressure_;
+    options_.access.acl = auth::ParseAcl("topic #\ntopic $tenant/#\ntopic $queue/#\n").file;
+    rig_ = nullptr;
+    rig_ = std::make_unique<Rig>(options_);
+    rig_->EnforceAccounts();
+  }
+  Peer& Knock(const std::string& tenant, mqtt::Connect connect) {
+    rig_->UseListener({.policy = {true}, .tenant = tenant});
+    connect.properties.receive_maximum = 1;
+    Peer& peer = rig_->Open();
+    peer.Send(connect);
+    return peer;
+  }
+  static mqtt::Connect MakeConnect(std::string_view id, bool is_durable = false) {
+    mqtt::Connect connect;
+    connect.client_id = id;
+    connect.clean_start = !is_durable;
+    connect.properties.session_expiry_s = is_durable ? 1000 : 0;
+    return connect;
+  }
+  Peer& Join(const std::string& tenant, std::string_view id, std::string_view filter = {},
+             bool is_durable = false) {
+    Peer& peer = Knock(tenant, MakeConnect(id, is_durable));
+    EXPECT_EQ(peer.TakeConnack().value().reason, Reason::kSuccess);
+    if (!filter.empty()) peer.Subscribe(filter, QoS::k1);
+    return peer;
+  }
+  void Pass(int steps = 3) {
+    for (; steps > 0; --steps) rig_->Pass(std::chrono::milliseconds(25));
+  }
+  // Returns how many of the messages are accepted. Each has a topic of its own.
+  int Publish(const std::string& tenant, int count, std::size_t bytes = 1, bool retain = false) {
+    Peer& peer = Join(tenant, "publisher");
+    int accepted = 0;
+    for (; count > 0; --count) {
+      peer.Publish("t/" + std::to_string(topics_++), std::string(bytes, 'x'), QoS::k1, retain);
+      Pass(1);
+      accepted += mqtt::IsError(peer.TakeAck().value().reason) ? 0 : 1;
+    }
+    return accepted;
+  }
+  // Returns the topics that begin with `prefix`.
+  static std::vector<std::string> Drain(Peer& peer, std::string_view prefix = {}) {
+    std::vector<std::string> topics;
+    for (auto some = peer.TakePublishes(); !some.empty(); some = peer.TakePublishes()) {
+      if (some[0].topic.starts_with(prefix)) topics.push_back(some[0].topic);
+      peer.Acknowledge(some);
+    }
+    return topics;
+  }
+  std::uint64_t GetStored(std::string_view kind) {
+    Pass();
+    rig_->Pass(std::chrono::seconds(1));
+    const auto index =
+        std::ranges::find(tenancy::kStoredKinds, kind) - tenancy::kStoredKinds.begin();
+    return rig_->store().shared().ledger.Read("loud").stored_by_kind.at(
+        static_cast<std::size_t>(index));
+  }
+  void ExpectExceeded(tenancy::Resource resource) {
+    EXPECT_THAT(rig_->store().shared().ledger.ListExceededShares(Rig::ReadClock() / 1'000'000),
+                ElementsAre(testing::Pair("loud", resource)));
+  }
+  void DefineGlobal(bool is_queue, std::uint64_t max_age_ms = streams::kNever) {
+    using Role = streams::Stream::Role;
+    const streams::Retention retention{max_age_ms, 100'000};
+    streams::Definitions defined{.last_id = 2};
+    defined.streams[1] = {
+        1,         "all",   is_queue ? Role::kOfQueue : Role::kPlain, 1, 0, 0, {"$tenant/+/t/#"},
+        retention, is_queue};
+    if (is_queue) {
+      defined.streams[2] = {2, "all.dead", Role::kDeadLetters, 1, 0, 0, {}, retention};
+      defined.queues[1] = {.id = 1, .name = "all", .stream = 1, .filter = "$tenant/+/t/#"};
+    }
+    rig_->store().shared().catalog_source.Publish(defined);
+    Pass();
+  }
+
+  auth::AccountSource source_;
+  admission::PressureGauge pressure_;
+  Rig::Options options_;
+  std::unique_ptr<Rig> rig_;
+  int topics_ = 0;
+};
+
+TEST_F(TenantShares, TheBacklogOfACleanSessionCountsUntilItIsConsumed) {
+  Start(100'000);
+  Peer& slow = Join("loud", "slow", "#");
+  const int accepted = Publish("loud", 20, 10'000);
+  EXPECT_LT(accepted, 15);
+  EXPECT_GE(GetStored("clients"), 100'000U);
+  EXPECT_THAT(Drain(slow), SizeIs(accepted));
+  EXPECT_EQ(GetStored("clients"), 0U);
+}
+
+TEST_F(TenantShares, APayloadThatManyClientsAwaitCountsOnce) {
+  Start();
+  for (int i = 0; i < 10; ++i) Join("loud", std::to_string(i), "#");
+  Publish("loud", 2, 50'000);
+  EXPECT_NEAR(static_cast<double>(GetStored("clients")), 51'000, 1000);
+}
+
+TEST_F(TenantShares, BeyondItsShareOfMemoryATenantLosesItsLargestClient) {
+  options_.settings.max_packet_size = 100'000;
+  pressure_.budget_bytes.Set(1'200'000);
+  Start();
+  Peer& other = Join("quiet", "slow", "#");
+  Publish("quiet", 3, 20'000);
+  Peer& small = Join("loud", "small", "t/3");
+  small.Subscribe("t/4", QoS::k1);
+  Peer& large = Join("loud", "large", "#");
+  Publish("loud", 20, 20'000);
+  EXPECT_THAT(large.TakePublishes(), SizeIs(1));
+  EXPECT_EQ(large.TakeDisconnect(), Reason::kQuotaExceeded);
+  EXPECT_THAT(Drain(small), SizeIs(2));
+  EXPECT_THAT(Drain(other), SizeIs(3));
+  ExpectExceeded(tenancy::Resource::kMemory);
+
+  std::vector<Peer*> uploads;
+  for (int i = 0; i < 5; ++i) {
+    uploads.emplace_back(&Join("loud", std::to_string(i)))->SendBytes("\x30\xff\xff\x05");
+    Pass();
+    uploads.back()->SendBytes(std::string(90'000, 'x'));
+  }
+  Pass();
+  EXPECT_EQ(
+      std::ranges::count_if(uploads, [](Peer* peer) { return peer->TakeDisconnect().has_value(); }),
+      2);
+}
+
+TEST_F(TenantShares, LongFiltersCountAndStayWithinTheShare) {
+  pressure_.budget_bytes.Set(800'000);
+  for (const bool is_durable : {false, true}) {
+    Start();
+    const auto subscribe = [](Peer& peer, char letter) {
+      const std::string filter(10'000, letter);
+      PacketBytes().Subscribe({{filter, QoS::k0, false, false, 0}}).SendTo(peer);
+      return peer.TakeSuback().at(0);
+    };
+    Peer& peer = Join("loud", "c", {}, is_durable);
+    for (const char letter : {'a', 'a', 'b', 'c'}) EXPECT_EQ(subscribe(peer, letter), 0);
+    EXPECT_EQ(subscribe(peer, 'd'), 0x97);
+    peer.Subscribe("short", QoS::k0);
+    EXPECT_EQ(subscribe(Join("quiet", "c"), 'a'), 0);
+    EXPECT_EQ(GetStored(is_durable ? "sessions" : "clients") / 1000, 30U);
+    Join("loud", "c");
+    EXPECT_EQ(GetStored("sessions") + GetStored("clients"), 0U);
+  }
+}
+
+TEST_F(TenantShares, OneTenantLeavesRoomInTheRetainedStore) {
+  options_.settings.retain_max_messages = 200;
+  options_.settings.retain_max_bytes = 400'000;
+  for (const auto& [bytes, fitting] : {std::pair{1U, 200}, {4000, 96}}) {
+    Start();
+    const int accepted = Publish("loud", fitting + 20, bytes, true);
+    EXPECT_GE(accepted, fitting * 3 / 4);
+    EXPECT_EQ(Publish("quiet", fitting / 10, bytes, true), fitting / 10);
+    ExpectExceeded(tenancy::Resource::kRetainedStore);
+  }
+}
+
+TEST_F(TenantShares, AtTheQuotaAWillIsDeliveredAndReplacesAValueButAddsNoTopic) {
+  Start(1000);
+  Publish("loud", 1, 1, true);
+  Publish("loud", 1, 1000, true);
+  Join("loud", "away", "+", true).Close();
+  for (const auto& [topic, qos] : {std::pair{"a", QoS::k1}, {"b", QoS::k2}, {"t/0", QoS::k1}}) {
+    mqtt::Connect connect = MakeConnect("device");
+    connect.will = {topic, mqtt::AsBytes("gone"), qos, true, 0, {}};
+    Knock("loud", connect).Close();
+    Pass();
+  }
+  EXPECT_THAT(Drain(Join("loud", "away", {}, true)), ElementsAre("a", "b"));
+  EXPECT_THAT(Drain(Join("loud", "late", "+")), SizeIs(0));
+  EXPECT_EQ(Join("loud", "late", "t/0").TakePublishes().at(0).payload, "gone");
+}
+
+TEST_F(TenantShares, FarBeyondTheQuotaWillsAndDeletionsAreNotQueued) {
+  Start(1000);
+  Join("loud", "away", "#", true).Close();
+  Peer& live = Join("loud", "live", "#");
+  tenancy::Ledger& ledger = rig_->store().shared().ledger;
+  ASSERT_TRUE(ledger.AddText(*ledger.Find("loud"), 100'000'000, UINT64_MAX, 0));
+  Pass();
+  mqtt::Connect connect = MakeConnect("device");
+  connect.will = {"will", mqtt::AsBytes("gone"), QoS::k1, false, 0, {}};
+  Knock("loud", connect).Close();
+  EXPECT_EQ(Publish("loud", 1, 0, true), 1);
+  EXPECT_THAT(live.TakePublishes(), SizeIs(2));
+  EXPECT_EQ(GetStored("sessions"), 0U);
+}
+
+TEST_F(TenantShares, CopiesInAGlobalSessionCountUntilTheyAreConsumed) {
+  Start(10'000);
+  Join("", "backend", "$tenant/+/t/#", true).Close();
+  EXPECT_EQ(Publish("loud", 20, 900), 10);
+  EXPECT_EQ(GetStored("global_copies") / 1000, 10U);
+  EXPECT_THAT(Drain(Join("", "backend", {}, true)), SizeIs(10));
+  EXPECT_EQ(GetStored("global_copies"), 0U);
+}
+
+TEST_F(TenantShares, OneTenantLeavesRoomInAGlobalSession) {
+  options_.settings.max_queued_messages = options_.settings.durable_queue_messages = 40;
+  for (const auto policy : {config::QueueFull::kRejectNewest, config::QueueFull::kDropOldest}) {
+    for (const bool is_durable : {false, true}) {
+      options_.settings.queue_full = policy;
+      Start();
+      Peer& backend = Join("", "backend", "$tenant/+/t/#", is_durable);
+      for (int round = 0; round < 2; ++round) {
+        Publish("quiet", 4);
+        Publish("loud", 45);
+      }
+      const std::vector<std::string> topics = Drain(backend);
+      EXPECT_THAT(topics, testing::Contains(testing::StartsWith("$tenant/quiet/")).Times(8));
+      EXPECT_GE(topics.size(), 30U);
+      EXPECT_EQ(topics.back().ends_with(std::to_string(topics_ - 1)),
+                policy == config::QueueFull::kDropOldest);
+    }
+  }
+}
+
+TEST_F(TenantShares, AGlobalQueueRefusesOnlyTheTenantThatFillsItEvenByABurst) {
+  Start();
+  DefineGlobal(/*is_queue=*/true);
+  Peer& burst = Join("loud", "burst");
+  rig_->HoldStore();
+  for (int i = 0; i < 50; ++i) burst.Publish("t/burst", std::string(3000, 'x'), QoS::k1);
+  rig_->ReleaseStore();
+  EXPECT_EQ(Publish("quiet", 5, 3000), 5);
+  EXPECT_EQ(Publish("loud", 1), 0);
+  ExpectExceeded(tenancy::Resource::kGlobalStream);
+  EXPECT_GT(GetStored("global_copies"), 150'000U);
+
+  EXPECT_THAT(Drain(Join("", "worker", "$queue/all")), SizeIs(55));
+  EXPECT_EQ(GetStored("global_copies"), 0U);
+  EXPECT_EQ(Publish("loud", 1), 1);
+}
+
+TEST_F(TenantShares, FinishedJobsBehindAnotherTenantsOpenJobDoNotCount) {
+  Start();
+  DefineGlobal(/*is_queue=*/true);
+  Join("", "stuck", "$queue/all");
+  Publish("quiet", 1);
+  Publish("loud", 10, 1000);
+  EXPECT_THAT(Drain(Join("", "worker", "$queue/all")), SizeIs(10));
+  EXPECT_EQ(GetStored("global_copies"), 0U);
+}
+
+TEST_F(TenantShares, AGlobalHistoryCountsOnlyIfItAges) {
+  Start(10'000);
+  DefineGlobal(/*is_queue=*/false, 10'000);
+  EXPECT_LT(Publish("loud", 20, 1000), 12);
+  const std::uint64_t full = GetStored("global_copies");
+  Join("loud", "sensor").Publish("t/0", "QoS 0 is not kept either");
+  EXPECT_EQ(GetStored("global_copies"), full);
+  rig_->Pass(std::chrono::seconds(12));
+  EXPECT_EQ(GetStored("global_copies"), 0U);
+
+  Start(10'000);
+  DefineGlobal(/*is_queue=*/false);
+  EXPECT_EQ(Publish("loud", 20, 1000), 20);
+}
+
+}  // namespace
+}  // namespace tern::session
