@@ -17,27 +17,34 @@ namespace {
 // Its rate does not depend on the length of a step, so that the streams are full only at times.
 class JobPublisher final : public mqtt::Client {
  public:
-  JobPublisher(mqtt::Stage& stage, Rng rng, std::vector<mqtt::Message>& refused)
+  JobPublisher(mqtt::Stage& stage, Rng rng, std::vector<mqtt::Message>& refused,
+               std::function<void(const mqtt::Message&)> watch)
       : Client(stage, rng, "jobs", /*durable=*/true),
         pause_max_(rng_.Between(60, 300) * kMillisecond),
-        refused_(refused) {}
+        refused_(refused),
+        watch_(std::move(watch)) {}
 
   [[nodiscard]] bool Idle() const override { return state_ == State::kUp && Client::Idle(); }
 
  private:
   void Act() override {
     if (state_ == State::kAway) Connect();
+    for (const Outgoing& out : flow_) {
+      if (!out.received) watch_(out.message);
+    }
     if (state_ != State::kUp || stage_.draining()) return;
     if (flow_.size() >= window_ || stage_.now() < next_) return;
     next_ = stage_.now() + rng_.Below(pause_max_);
     std::string topic = "k/" + std::to_string(rng_.Below(3));
     topic += "/" + std::to_string(rng_.Below(2));
     Publish(topic, static_cast<int>(rng_.Below(3)));
+    if (!flow_.empty() && !flow_.back().received) watch_(flow_.back().message);
   }
   void OnAbandoned(const Outgoing& out) override { refused_.push_back(out.message); }
 
   const Micros pause_max_;
   std::vector<mqtt::Message>& refused_;
+  const std::function<void(const mqtt::Message&)> watch_;  // of an unanswered message
   Micros next_ = 0;
 };
 
@@ -46,7 +53,20 @@ class JobPublisher final : public mqtt::Client {
 void RetentionRun::AddRetentionClients(const mqtt::Pace& pace) {
   if (auditor_ == nullptr) return;
   mqtt::Stage& stage = *this;
-  clients_.push_back(std::make_unique<JobPublisher>(stage, choices_.Fork(), refused_));
+  const auto watch = [this](const mqtt::Message& message) {
+    std::vector<const streams::Stream*> matched;
+    for (std::size_t place = 0; place < count(); ++place) {
+      if (At(place) == nullptr || !At(place)->serves()) continue;
+      const auto catalog = At(place)->catalogs().Get();
+      catalog->Match(message.topic, matched);
+      for (const streams::Stream* const stream : matched) {
+        if (catalog->IsFull({stream->id, stream->PartitionOf(message.topic)})) {
+          story.maybe_refused.insert(message);
+        }
+      }
+    }
+  };
+  clients_.push_back(std::make_unique<JobPublisher>(stage, choices_.Fork(), refused_, watch));
   auto subscriber = std::make_unique<Actor>(stage, choices_.Fork(), "jobs-watcher", true);
   subscriber->Wants("k/#");
   clients_.push_back(std::move(subscriber));

@@ -118,6 +118,7 @@ class StreamChecker {
     for (const auto& [address, record] : records_[stream.id]) {
       const mqtt::Message& message = record->message;
       if (!seen.insert(message).second || MayBeUnseen(stream, message)) continue;
+      if (ledger_.RepeatsRefused(message)) continue;
       const StreamDelivery* const before =
           std::exchange(latest[{message.publisher, message.topic, message.qos}], record);
       if (before == nullptr) continue;

@@ -148,6 +148,7 @@ class Court {
       for (const Message& message : messages) {
         if (!SentToSubscriber(session, message)) continue;
         if (highest != nullptr && message.number < highest->number) {
+          if (ledger_.RepeatsRefused(message)) continue;
           Add("G4", "overtaken",
               session.client + " got " + message.Text() + " behind " + highest->Text(),
               {session.got.at(*highest).front(), session.got.at(message).front()});

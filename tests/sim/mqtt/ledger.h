@@ -61,6 +61,11 @@ class Ledger {
  public:
   explicit Ledger(const Story& story);
 
+  // G4 lets such a message be late.
+  [[nodiscard]] bool RepeatsRefused(const Message& message) const {
+    return story.maybe_refused.contains(message) && sent.at(message).sends.size() > 1;
+  }
+
   const Story& story;
   std::deque<Session> sessions;
   std::map<std::uint32_t, Connection> connections;

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -88,6 +89,9 @@ class Story {
   [[nodiscard]] const std::vector<Event>& events() const { return events_; }
   [[nodiscard]] const Event& operator[](Place place) const { return events_[place]; }
   [[nodiscard]] Place size() const { return events_.size(); }
+
+  // A full stream may have refused these, with an answer that never reached their publisher.
+  std::set<Message> maybe_refused;
 
  private:
   std::vector<Event> events_;
