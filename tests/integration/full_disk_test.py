@@ -336,14 +336,20 @@ class FreeingSpaceTest(OwnBrokerTest):
         self.nodes = [self.start({**self.SETTINGS, "cluster.shards": 16}, data_dir=self.make_data_dir())]
         self.subscribe_and_leave("reader")
         self.fill()
-        client, topics = self.connect(), [f"late/{number}" for number in range(500)]
-        for topic in topics:
-            client.publish(topic, self.PAYLOAD, retain=True)
-            client.ping()
-        wait_for(lambda: self.nodes[0].metric("ternmq_retained_deferred") == len(topics), "the values to stay in memory")
+        client, topics = self.connect(), []
+
+        # A late compaction may still free some space, so the first values can be stored.
+        while self.nodes[0].metric("ternmq_retained_deferred") < 500:
+            self.assertLess(len(topics), 900, "the values do not stay in memory")
+            for _ in range(10):
+                topics.append(f"late/{len(topics)}")
+                client.publish(topics[-1], self.PAYLOAD, retain=True)
+                client.ping()
+            time.sleep(0.5 if len(topics) >= 500 else 0)
+        deferred = self.nodes[0].metric("ternmq_retained_deferred")
         self.ternctl("sessions delete reader")
-        wait_for(lambda: self.nodes[0].metric("ternmq_retained_deferred") < len(topics), "some values to be stored", 60)
-        wait_for(lambda: self.nodes[0].metric("ternmq_disk_full") == 1, "them to fill the disk")
+        wait_for(lambda: self.nodes[0].metric("ternmq_retained_deferred") < deferred, "some values to be stored", 60)
+        wait_for(lambda: self.nodes[0].metric("ternmq_disk_full") == 1, "them to fill the disk", 60)
         for topic in topics:
             self.assertLess(client.publish_acked(topic, retain=True).reason, 0x80)
         self.await_space()
