@@ -223,13 +223,14 @@ class WorkersTest(StreamsTest):
                "  console.log(`${job}`)\n}\n"),
     }
 
-    def check_each_job_runs_once(self, count, seconds, **keys):
+    def check_each_job_runs_once(self, count, seconds, keep_alive=60, **keys):
         jobs = [f"{number} {seconds}" for number in range(count)]
         workers = {}
         for language, (command, definition) in self.JOBS.items():
             name = f"{language}{count}"
             self.add_queue(name, partitions=3, **keys)
             snippet = re.search(f"```{language}\n(.*?)```", MANUAL.read_text(), re.S)[1]
+            snippet = snippet.replace("1883)", f"1883, {keep_alive})").replace("1883')", f"1883', {{ keepalive: {keep_alive} }})")
             source = definition + snippet.replace("1883", str(self.port)).replace("$queue/jobs", f"$queue/{name}")
             workers[name] = [self.enterContext(Program([*command, source], {"NODE_PATH": installed_modules()})) for _ in range(2)]
             self.wait_for_queue(name, member_count=2)
@@ -252,6 +253,9 @@ class FastWorkers(WorkersTest):
 class SlowWorkers(WorkersTest):
     def test_jobs_of_2_seconds(self):
         self.check_each_job_runs_once(70, 2)
+
+    def test_held_jobs_that_outlast_the_keep_alive(self):
+        self.check_each_job_runs_once(40, 1, keep_alive=6, prefetch=20)
 
     def test_jobs_of_10_seconds(self):
         self.check_each_job_runs_once(30, 10)
