@@ -118,6 +118,23 @@ class TenantBridgeTest(BridgeCase):
             self.publish(self.remote, topic, topic.encode())
         self.assertEqual(device.read().payload, b"to/beta/commands")
 
+    def test_a_full_tenant_holds_up_only_a_bridge_that_serves_nobody_else_G13(self):
+        self.remote.start()
+        self.call("POST", "/tenants", {"name": "acme", "max_stored_bytes": 1})
+        self.publish(self.acme, "value", b"x", retain=True)
+        wait_for(lambda: self.local.metric("ternmq_tenants_full") == 1, "a full tenant", DEADLINE_S)
+        self.configure(make_rule("+/commands", "in", remote_prefix="to/", local_prefix="$tenant/"))
+        self.await_state(self.local, b"1")
+        device = self.connect(self.beta, "#")
+        for tenant in ("acme", "beta"):
+            self.publish(self.remote, f"to/{tenant}/commands", tenant.encode())
+        self.assertEqual(device.read().payload, b"beta")
+        self.await_log(self.local, "its tenant has no room")
+
+        self.publish(self.remote, "own/acme/commands", b"waits", retain=True)
+        self.configure(make_rule("acme/commands", "in", remote_prefix="own/", local_prefix="$tenant/"))
+        self.await_log(self.local, "which stays at the remote broker")
+
 
 if __name__ == "__main__":
     main()
