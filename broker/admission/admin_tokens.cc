@@ -4,6 +4,7 @@
 #include <openssl/sha.h>
 
 #include <algorithm>
+#include <cctype>
 #include <optional>
 #include <utility>
 
@@ -35,6 +36,34 @@ std::optional<std::string_view> TakeTokenTenant(std::string_view& words) {
   return last.substr(kKey.size());
 }
 
+// Whether a name could be a mistyped tenant=TENANT. Names such as tenant-admin and
+// CN=alice are not.
+bool ResemblesConfinement(std::string_view text) {
+  constexpr std::string_view kKey = "tenant";
+  std::string word;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const auto c = static_cast<unsigned char>(text[i]);
+    if (std::isalpha(c) != 0) {
+      word += static_cast<char>(std::tolower(c));
+      continue;
+    }
+    // Misspelled, it keeps most of its letters and gains few.
+    std::string extra = word;
+    for (const char letter : kKey) {
+      if (const auto at = extra.find(letter); at != std::string::npos) extra.erase(at, 1);
+    }
+    const std::size_t kept = word.size() - extra.size();
+    const bool has_key = word.find(kKey) != std::string::npos;
+    if ((c == '=' || c == ':') && (has_key || (kept >= 5 && extra.size() <= 2) || word == "t"))
+      return true;
+    if (word == kKey && std::isdigit(c) == 0 &&
+        std::string_view("-_.@").find(text[i]) == std::string_view::npos)
+      return true;
+    word.clear();
+  }
+  return false;
+}
+
 // Returns what is wrong with the line.
 const char* AddToken(std::string_view line, std::size_t number, ParsedAdminTokens& parsed) {
   const std::string_view token = TakeWord(line);
@@ -48,11 +77,18 @@ const char* AddToken(std::string_view line, std::size_t number, ParsedAdminToken
   const auto tenant = TakeTokenTenant(name);
   if (tenant && !tenancy::IsValidName(*tenant)) return tenancy::kNameRule;
   if (name.find_first_of(" \t") != std::string_view::npos) {
-    if (name.front() != '#')
+    if (name.front() != '#' || (name[1] > ' ' && ResemblesConfinement(name)))
       return "expected TOKEN ROLE NAME, where NAME is one word; only tenant=TENANT may follow";
     name = {};
   }
-  if (name.find('=') != std::string_view::npos) parsed.doubtful_lines.push_back(number);
+  if (!tenant && (ResemblesConfinement(name) || token.find("tenant=") != std::string_view::npos)) {
+    return "the token seems meant for one tenant, but would reach all; write TOKEN ROLE NAME "
+           "tenant=TENANT with plain spaces, or choose another name";
+  }
+  if (!tenant && (name.find('=') != std::string_view::npos || name.starts_with("tenant") ||
+                  line.find("tenant=") != std::string_view::npos)) {
+    parsed.doubtful_lines.push_back(number);
+  }
   return parsed.tokens.Add(
       token, {name.empty() ? "line " + std::to_string(number) : std::string(name),
               reads ? AdminRole::kRead : AdminRole::kWrite, std::string(tenant.value_or(""))});
@@ -108,8 +144,10 @@ ParsedAdminTokens ReadAdminTokens(const std::string& path) {
   }
   parsed = ParseAdminTokens(*text);
   for (const std::size_t line : parsed.doubtful_lines) {
-    log::Warn("an admin token's name contains '='; only tenant=TENANT confines a token",
-              {{"file", path}, {"line", line}});
+    log::Warn(
+        "an admin token reaches all tenants; only tenant=TENANT confines a token, not its name or "
+        "a comment",
+        {{"file", path}, {"line", line}});
   }
   for (std::string& problem : parsed.problems) problem.insert(0, path + ":");
   if (parsed.problems.empty() && parsed.tokens.empty()) {

@@ -69,16 +69,35 @@ TEST(AdminTokens, ATenantConfinesATokenWithOrWithoutAName) {
 }
 
 TEST(AdminTokens, AMistypedTenantIsReported) {
-  for (const char* rest :
-       {" tenant=acme", " read tenant=", " read bob tenant=a/b", " read bob tenant=$global",
-        " read bob tenat=acme", " read bob tenant = acme", " read tenant=acme bob",
-        " read tenant=a tenant=b", " read bob tenant=acme more"}) {
+  for (const char* rest : {" tenant=acme",
+                           " read tenant=",
+                           " read bob tenant=a/b",
+                           " read bob tenant=$global",
+                           " read bob tenat=acme",
+                           " read bob tenant = acme",
+                           " read tenant=acme bob",
+                           " read tenant=a tenant=b",
+                           " read bob tenant=acme more",
+                           " read tenat=acme",
+                           " read bob\u00A0tenant=acme",
+                           " read bob,tenant=acme",
+                           " read bobtenant=acme",
+                           " read tenant:acme",
+                           " read tenants=acme",
+                           " read --tenant=acme",
+                           " read teannt=acme",
+                           " read tenant\uFF1Dacme",
+                           " read #1 tenant:acme",
+                           ",tenant=acme"}) {
     const ParsedAdminTokens parsed = ParseAdminTokens(std::string(kAlice) + rest);
     EXPECT_EQ(parsed.problems.size(), 1U) << rest;
     EXPECT_TRUE(parsed.tokens.empty()) << rest;
   }
-  EXPECT_THAT(ParseAdminTokens(std::string(kAlice) + " read tenat=acme").doubtful_lines,
-              ElementsAre(1U));
+  for (const char* rest : {" read CN=alice", " read tenant-admin", " read bob # tenant=acme"}) {
+    const ParsedAdminTokens parsed = ParseAdminTokens(std::string(kAlice) + rest);
+    EXPECT_THAT(parsed.problems, IsEmpty()) << rest;
+    EXPECT_THAT(parsed.doubtful_lines, ElementsAre(1U)) << rest;
+  }
 }
 
 TEST(AdminTokens, AFileNeedsOne) {
