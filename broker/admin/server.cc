@@ -15,7 +15,8 @@
 namespace tern::admin {
 namespace {
 
-constexpr std::uint32_t kThreads = 2 * Api::kCallsMax;
+// For operators' calls, for tenants' calls, and for everything else.
+constexpr std::uint32_t kThreads = 3 * http::CallQueue::kWorkers;
 constexpr std::string_view kApiPath = "/api/v1";
 
 using Answer = http::Response;
@@ -24,6 +25,18 @@ using Answer = http::Response;
 Answer MakeProblem(int status, const char* code, const char* message) {
   return {status, "application/json",
           nlohmann::json{{"code", code}, {"message", message}}.dump() + "\n"};
+}
+
+// The console retries by the first words.
+Answer MakeBusyAnswer() {
+  Answer answer = MakeProblem(
+      503, "unavailable", "too many concurrent calls, or the broker is shutting down; retry later");
+  answer.headers = "Retry-After: 1\r\n";
+  return answer;
+}
+
+bool IsApiPath(std::string_view path) {
+  return path.starts_with(kApiPath) && path.substr(kApiPath.size()).starts_with('/');
 }
 
 bool IsHealthCheck(std::string_view path) {
@@ -54,7 +67,9 @@ class Server::Impl {
         requires_tls_(security.transport.tls != nullptr),
         requires_client_certificate_(security.require_client_certificate),
         server_(
-            {address.host, address.port, kThreads, std::move(security.transport)},
+            {address.host, address.port, kThreads, std::move(security.transport),
+             [this](http::Connection& connection) { return FindOwner(connection); },
+             MakeBusyAnswer()},
             [this](http::Connection& connection) { return Serve(connection); }, counters_) {}
 
   [[nodiscard]] std::uint16_t port() const { return server_.port(); }
@@ -74,6 +89,12 @@ class Server::Impl {
     return sources_;
   }
 
+  [[nodiscard]] std::optional<std::string> FindOwner(http::Connection& connection) const {
+    const Api* const api = GetSources().api;
+    if (api == nullptr || !IsApiPath(connection.head().path)) return std::nullopt;
+    return api->FindOwner(MakeApiRequest(connection));
+  }
+
   [[nodiscard]] Answer Serve(http::Connection& connection) const {
     const std::string_view path = connection.head().path;
     if (requires_tls_ && !connection.is_encrypted()) {
@@ -84,11 +105,11 @@ class Server::Impl {
       return MakeProblem(403, "forbidden",
                          "missing client certificate; send one signed by admin.tls.client_ca");
     }
-    const bool of_api = path.starts_with(kApiPath) && path.substr(kApiPath.size()).starts_with('/');
     const Sources sources = GetSources();
-    return of_api && sources.api != nullptr
-               ? AskApi(*sources.api, connection, path.substr(kApiPath.size()))
-               : Get(sources, connection.head().method, path);
+    if (sources.api == nullptr || !IsApiPath(path))
+      return Get(sources, connection.head().method, path);
+    HttpAnswer answer = sources.api->Answer(MakeApiRequest(connection));
+    return {answer.status, answer.content_type, std::move(answer.body), std::move(answer.headers)};
   }
 
   [[nodiscard]] static Answer Get(const Sources& sources, std::string_view method,
@@ -112,12 +133,11 @@ class Server::Impl {
             "not found; try /, /metrics, /livez, /readyz or /api/v1/openapi.json\n"};
   }
 
-  [[nodiscard]] static Answer AskApi(Api& api, http::Connection& connection,
-                                     std::string_view path) {
+  [[nodiscard]] static HttpRequest MakeApiRequest(http::Connection& connection) {
     const http::RequestHead& head = connection.head();
     HttpRequest request;
     request.verb = head.method;
-    request.path = path;
+    request.path = std::string_view(head.path).substr(kApiPath.size());
     request.query = head.query;
     request.authorization = head.GetHeader("Authorization");
     request.content_type = head.GetHeader("Content-Type");
@@ -131,8 +151,7 @@ class Server::Impl {
     request.read_body = [&connection](std::size_t bytes_max, std::string& body) {
       return ReadBody(connection, bytes_max, body);
     };
-    HttpAnswer answer = api.Answer(request);
-    return {answer.status, answer.content_type, std::move(answer.body), std::move(answer.headers)};
+    return request;
   }
 
   static Outcome ReadBody(http::Connection& connection, std::size_t bytes_max, std::string& body) {
@@ -177,9 +196,12 @@ void Server::RegisterMetrics(Metrics& metrics) const {
   const http::ServerCounters& counters = impl_->counters();
   metrics.AddGauge("ternmq_admin_connections", "Open connections to the admin port; at most 64.",
                    {}, counters.connections);
+  metrics.AddGauge("ternmq_admin_calls_waiting", "API calls that wait for their turn.", {},
+                   counters.waiting);
   for (const auto& [reason, counter] :
        {std::pair("proxy", &counters.proxy_failed), std::pair("tls", &counters.tls_failed),
-        std::pair("timeout", &counters.timed_out), std::pair("overload", &counters.evicted)}) {
+        std::pair("timeout", &counters.timed_out), std::pair("overload", &counters.evicted),
+        std::pair("busy", &counters.busy)}) {
     metrics.AddCounter("ternmq_admin_connections_dropped_total",
                        "Connections that the admin port closed early, by reason.",
                        {{"reason", reason}}, *counter);

@@ -3,7 +3,7 @@
 //
 // Threads of its own answer one request each. All but the API read metrics, ask the two probes or
 // are files, touch nothing else of the broker, take GET and HEAD and need no token. They have
-// threads left whatever the API does: it takes half of them at most (Api::kCallsMax).
+// threads left whatever the API does: its calls take turns (http/call_queue.h).
 //
 // Life: started before the storage is opened, destroyed (joins its threads) before anything that
 // the metrics or the probes read.

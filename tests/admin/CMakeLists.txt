@@ -7,6 +7,7 @@ tern_test(admin
     api_test.cc
     audit_text_test.cc
     bridge_merge_test.cc
+    call_queue_test.cc
     drain_test.cc
     errand_test.cc
     escape_test.cc

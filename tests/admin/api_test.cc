@@ -211,29 +211,29 @@ TEST_F(AdminApi, ABodyThatCannotBeReadIsTheAnswer) {
   Refused(api_.Answer(request), 413, "too_large", "too much");
 }
 
-TEST_F(AdminApi, CallsAtOnceAreLimitedAndClosingWaitsForThem) {
+TEST_F(AdminApi, ClosingWaitsForTheCallsUnderWay) {
+  constexpr std::uint32_t kCalls = 4;
   std::promise<void> go_on;
   const std::shared_future<void> gone_on(go_on.get_future());
   std::atomic<std::uint32_t> under_way = 0;
   calls_.during_publish = [&] {
-    if (++under_way <= Api::kCallsMax) gone_on.wait();
+    if (++under_way <= kCalls) gone_on.wait();
   };
   std::vector<std::future<int>> waiting;
-  for (std::uint32_t i = 0; i < Api::kCallsMax; ++i) {
+  for (std::uint32_t i = 0; i < kCalls; ++i) {
     waiting.push_back(
         std::async(std::launch::async, [&] { return Ask("POST", "/publish").status; }));
   }
-  while (under_way < Api::kCallsMax) std::this_thread::yield();
-  const HttpAnswer refused = Ask("GET", "/clients/a");
-  Refused(refused, 503, "unavailable", "too many concurrent calls");
-  EXPECT_EQ(refused.headers, "Retry-After: 1\r\nTernMQ-Role: write\r\n");
+  while (under_way < kCalls) std::this_thread::yield();
 
   auto closed = std::async(std::launch::async, [&] { api_.Close(); });
   EXPECT_EQ(closed.wait_for(std::chrono::milliseconds(20)), std::future_status::timeout);
   go_on.set_value();
   closed.get();
   for (auto& status : waiting) EXPECT_EQ(status.get(), 200);
-  EXPECT_EQ(Ask("GET", "/clients/a").status, 503);
+  const HttpAnswer refused = Ask("GET", "/clients/a");
+  Refused(refused, 503, "unavailable", "shutting down");
+  EXPECT_EQ(refused.headers, "Retry-After: 1\r\nTernMQ-Role: write\r\n");
 }
 
 }  // namespace

@@ -108,12 +108,12 @@ Outcome WrongMethod(const std::vector<std::string>& allowed, std::string& header
 
 }  // namespace
 
-// One of the calls that run at once. Confined tokens leave the last one to operators.
+// A call that Close() waits for.
 class Api::Turn {
  public:
-  Turn(Api& api, bool is_confined) : api_(api) {
+  explicit Turn(Api& api) : api_(api) {
     const std::lock_guard lock(api_.mutex_);
-    taken_ = !api_.closed_ && api_.calls_ < kCallsMax - (is_confined ? 1 : 0);
+    taken_ = !api_.closed_;
     if (taken_) ++api_.calls_;
   }
   ~Turn() {
@@ -180,6 +180,14 @@ HttpAnswer Api::Answer(const HttpRequest& request) {
   if (caller.has_jwt) answer.headers += "TernMQ-User: " + EncodePercent(caller.name) + "\r\n";
   if (!caller.tenant.empty()) answer.headers += "TernMQ-Tenant: " + caller.tenant + "\r\n";
   return answer;
+}
+
+std::optional<std::string> Api::FindOwner(const HttpRequest& request) const {
+  Caller caller;
+  if (!Identify(request, caller).done()) return std::nullopt;
+  // Probes run ternctl health.
+  if (caller.tenant.empty() && request.path == "/problems") return std::nullopt;
+  return caller.tenant;
 }
 
 HttpAnswer Api::Route(const HttpRequest& request, const Caller& caller) {
@@ -255,10 +263,8 @@ Outcome Api::Identify(const HttpRequest& request, Caller& caller) const {
 
 Outcome Api::Run(const CallTable::Found& found, const Caller& caller, const HttpRequest& request,
                  google::protobuf::Message& question, HttpAnswer& response) {
-  const Turn turn(*this, !caller.tenant.empty());
-  if (!turn.taken())
-    return {Kind::kUnavailable,
-            "too many concurrent calls, or the broker is shutting down; retry later"};
+  const Turn turn(*this);
+  if (!turn.taken()) return {Kind::kUnavailable, "the broker is shutting down; retry later"};
   // A POST without a body needs no type. Browsers send Origin with every POST, so a page from
   // elsewhere cannot use this exception.
   Outcome wrong_type(Kind::kInvalid, "Content-Type must be application/json");

@@ -9,7 +9,7 @@
 // address of this machine, which no page from elsewhere can have a browser do.
 //
 // Life: made by the composition root with a complete table; Close() while everything that calls ask
-// still answers. Any thread: Answer() runs on that of the request, kCallsMax at once.
+// still answers. Any thread: Answer() runs on that of the request.
 #pragma once
 
 #include <chrono>
@@ -18,6 +18,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -58,9 +59,6 @@ struct HttpAnswer {
 
 class Api {
  public:
-  // More calls at once are refused, so that threads are left for health and metrics.
-  static constexpr std::uint32_t kCallsMax = 4;
-
   // `tokens` null: see above. `accounts` outlives this; null: there are no tenants.
   Api(CallTable table, std::shared_ptr<const admission::AdminTokens> tokens,
       const auth::AccountSource* accounts = nullptr);
@@ -71,6 +69,9 @@ class Api {
   Api& operator=(const Api&) = delete;
 
   [[nodiscard]] HttpAnswer Answer(const HttpRequest& request);
+  // Whose turn the request must wait for: its token's tenant, or empty for an operator. Nothing if
+  // it is answered at once. Does not block.
+  [[nodiscard]] std::optional<std::string> FindOwner(const HttpRequest& request) const;
 
   // In force from the next request on.
   void UseTokens(std::shared_ptr<const admission::AdminTokens> tokens);

@@ -39,7 +39,8 @@ std::vector<std::future<session::TapBatch>> Feeds::Read(const std::string& id,
     };
     const auto in_tenants = std::ranges::count_if(
         deadlines_ms_, [&](const auto& feed) { return has_tenant(feed.first); });
-    if (has_tenant(id) && std::cmp_greater_equal(in_tenants, kOpenInTenantsMax)) return {};
+    if (has_tenant(id) && open > 0 && std::cmp_greater_equal(in_tenants, kOpenInTenantsMax))
+      return {};
     log::Info("live feed opened",
               {{"filter", options.filter},
                {"payloads", options.only_retained_payloads ? "retained" : "all"}});

@@ -21,7 +21,8 @@ namespace tern::admin {
 class Feeds final : private net::TimerOwner {
  public:
   static constexpr std::size_t kOpenMax = 8;
-  static constexpr std::size_t kOpenInTenantsMax = 64;  // of all tenants together
+  // Of all tenants together. Beyond it, each still gets one per route.
+  static constexpr std::size_t kOpenInTenantsMax = 64;
   // Longer than a cluster-wide call waits for a silent node.
   static constexpr std::uint64_t kIdleMs = 15'000;
 

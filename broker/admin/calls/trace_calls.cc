@@ -99,9 +99,12 @@ Outcome Start(NodeCalls& node, const v1::StartTraceRequest& request, v1::Trace& 
                           });
   if (!number) return TooSlow();
   if (*number == 0) {
-    return {Kind::kConflict, std::string("4 traces are already running, ") +
-                                 (owner.empty() ? "" : "or 32 in all tenants, ") +
-                                 "which is the limit; stop one or wait for it to end"};
+    return {
+        Kind::kConflict,
+        std::string("4 traces are already running, ") +
+            (owner.empty() ? ""
+                           : "or 32 in all tenants, or the tenant's would exceed 16000 events, ") +
+            "which is the limit; stop one or wait for it to end"};
   }
   if (!AllHaveHeard(node)) return TooSlow();
   answer.set_trace_id(std::to_string(*number));

@@ -13,14 +13,25 @@ std::uint64_t Traces::Start(const Owner& owner, std::shared_ptr<session::Trace> 
   Tidy();
   std::size_t running = 0;
   std::size_t in_tenants = 0;
+  std::size_t running_events = trace->events_max();
+  std::size_t events = running_events;
   for (const Known& known : known_) {
-    if (known.running && known.owner == owner) ++running;
     if (known.running && !known.owner.empty()) ++in_tenants;
+    if (known.owner != owner) continue;
+    events += known.trace->events_max();
+    if (!known.running) continue;
+    ++running;
+    running_events += known.trace->events_max();
   }
-  if (running >= kRunningMax || (!owner.empty() && in_tenants >= kRunningInTenantsMax)) return 0;
-  if (std::cmp_greater_equal(std::ranges::count(known_, owner, &Known::owner), kKnownMax)) {
-    known_.erase(std::ranges::find_if(
-        known_, [&](const Known& known) { return known.owner == owner && !known.running; }));
+  const std::size_t events_max = owner.empty() ? SIZE_MAX : kEventsPerTenantMax;
+  if (running >= kRunningMax || running_events > events_max) return 0;
+  if (!owner.empty() && running > 0 && in_tenants >= kRunningInTenantsMax) return 0;
+  while (events > events_max ||
+         std::cmp_greater_equal(std::ranges::count(known_, owner, &Known::owner), kKnownMax)) {
+    const auto ended = std::ranges::find_if(
+        known_, [&](const Known& known) { return known.owner == owner && !known.running; });
+    events -= ended->trace->events_max();
+    known_.erase(ended);
   }
   const std::uint64_t ends_ms =
       loop_.now_ms() + static_cast<std::uint64_t>(duration.count()) * 1000;

@@ -24,7 +24,10 @@ class Traces final : private net::TimerOwner {
   // A tenant, which has its own traces, numbers and limits. Empty: none.
   using Owner = std::string;
 
-  static constexpr std::size_t kRunningInTenantsMax = 32;  // of all tenants together
+  // Of all tenants together. Beyond it, each still gets one.
+  static constexpr std::size_t kRunningInTenantsMax = 32;
+  // The sum of events_max of a tenant's traces, which bounds their memory.
+  static constexpr std::size_t kEventsPerTenantMax = 16'000;
   // Per owner. At once; and with those that have ended and can still be read.
   static constexpr std::size_t kRunningMax = 4;
   static constexpr std::size_t kKnownMax = 16;

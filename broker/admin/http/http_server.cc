@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <exception>
 #include <system_error>
+#include <tuple>
 #include <utility>
 
 #include "storage/base/log.h"
@@ -146,16 +147,21 @@ void HttpServer::RunIo() {
     for (auto it = slots_.begin(); it != slots_.end();) {
       // While stopping, only responses make progress: a new request would prolong the stop.
       Slot& slot = it->second;
-      const bool open = slot.with_worker || ((!stopping || slot.connection->is_responding()) &&
-                                             AdvanceConnection(slot));
-      it = open ? std::next(it) : slots_.erase(it);
+      if (stopping && slot.is_waiting) RefuseCall(slot, "the node is stopping");
+      const bool open =
+          slot.with_worker || slot.is_waiting ||
+          ((!stopping || slot.connection->is_responding()) && AdvanceConnection(slot));
+      it = open ? std::next(it) : CloseSlot(it);
     }
+    while (const auto key = calls_.StartNext()) PassToWorker(slots_.at(*key));
     // After a pause of the process, sockets may be ready without having been reported.
     if (!poller_.interrupted()) {
       CloseExpired();
       if (!stopping) AcceptConnections();
     }
     counters_.connections.Set(static_cast<std::int64_t>(slots_.size()));
+    counters_.waiting.Set(
+        std::ranges::count_if(slots_, [](const auto& entry) { return entry.second.is_waiting; }));
     if (!stopping) continue;
     const auto is_with_worker = [](const auto& entry) { return entry.second.with_worker; };
     if (std::ranges::any_of(slots_, is_with_worker)) continue;
@@ -166,7 +172,7 @@ void HttpServer::RunIo() {
 
 void HttpServer::WaitForEvents() {
   const auto can_advance = [](const auto& entry) {
-    return entry.second.ready && !entry.second.with_worker;
+    return entry.second.ready && !entry.second.with_worker && !entry.second.is_waiting;
   };
   int timeout_ms = slots_.empty() && !backlog_pending_ ? -1 : kTickMs;
   if (std::ranges::any_of(slots_, can_advance)) timeout_ms = 0;
@@ -185,6 +191,7 @@ bool HttpServer::CollectResponses() {
   for (Slot* slot : responses_) {
     slot->with_worker = false;
     slot->ready = true;
+    if (slot->owner) calls_.Finish(*slot->owner, slot->key);
   }
   responses_.clear();
   return stop_io_;
@@ -204,13 +211,9 @@ bool HttpServer::AdvanceConnection(Slot& slot) {
         (progress == kProxyFailed ? counters_.proxy_failed : counters_.tls_failed).Add();
         LogDrop(*slot.connection, slot.connection->failure());
         break;
-      case kRequest: {
-        slot.with_worker = true;
-        const std::scoped_lock lock(mutex_);
-        requests_.push_back(&slot);
-        work_available_.notify_one();
+      case kRequest:
+        AdmitRequest(slot);
         return true;
-      }
       case kClosed:
         return false;
     }
@@ -218,19 +221,59 @@ bool HttpServer::AdvanceConnection(Slot& slot) {
   return true;
 }
 
+void HttpServer::AdmitRequest(Slot& slot) {
+  slot.owner = options_.find_owner(*slot.connection);
+  if (!slot.owner) return PassToWorker(slot);
+  slot.is_waiting = calls_.Add(*slot.owner, slot.key);
+  if (!slot.is_waiting) RefuseCall(slot, "32 calls are already open");
+}
+
+void HttpServer::PassToWorker(Slot& slot) {
+  slot.is_waiting = false;
+  slot.with_worker = true;
+  const std::scoped_lock lock(mutex_);
+  requests_.push_back(&slot);
+  work_available_.notify_one();
+}
+
+void HttpServer::RefuseCall(Slot& slot, std::string_view reason) {
+  const std::string owner = slot.owner.value_or("");
+  calls_.Finish(owner, slot.key);
+  slot.is_waiting = false;
+  slot.is_refused = true;
+  slot.ready = true;
+  slot.connection->Respond(options_.busy);
+  counters_.busy.Add();
+  LogDrop(*slot.connection, (owner.empty() ? "" : "tenant " + owner + ": ") + std::string(reason));
+}
+
+HttpServer::Slots::iterator HttpServer::CloseSlot(Slots::iterator slot) {
+  if (const auto& owner = slot->second.owner) calls_.Remove(*owner, slot->first);
+  return slots_.erase(slot);
+}
+
 // Not logged: browsers open connections that they never use.
 void HttpServer::CloseExpired() {
   const auto oldest_allowed = Clock::now() - kIdleTimeout;
-  counters_.timed_out.Add(std::erase_if(slots_, [oldest_allowed](const auto& entry) {
-    return !entry.second.with_worker && entry.second.connection->waiting_since() < oldest_allowed;
-  }));
+  for (auto it = slots_.begin(); it != slots_.end();) {
+    Slot& slot = it->second;
+    if (slot.with_worker || slot.connection->waiting_since() >= oldest_allowed) {
+      ++it;
+    } else if (slot.is_waiting) {
+      RefuseCall(slot, "the call got no turn within 10 s");
+      ++it;
+    } else {
+      counters_.timed_out.Add();
+      it = CloseSlot(it);
+    }
+  }
 }
 
 void HttpServer::AcceptConnections() {
   for (std::size_t turn = 0; backlog_pending_ && turn < kConnectionsMax; ++turn) {
     if (slots_.size() == kConnectionsMax) {
       backlog_pending_ = HasBacklog(listener_.fd());
-      if (!backlog_pending_ || !EvictLongestWaiting()) return;
+      if (!backlog_pending_ || !EvictConnection()) return;
     }
     sockaddr_storage address{};
     socklen_t size = sizeof(address);
@@ -244,22 +287,42 @@ void HttpServer::AcceptConnections() {
     auto connection =
         std::make_unique<Connection>(fd, net::PeerAddress(address), options_.transport);
     const std::uint64_t key = next_key_++;
-    if (poller_.Add(fd, key)) slots_[key].connection = std::move(connection);
+    if (!poller_.Add(fd, key)) continue;
+    slots_[key].key = key;
+    slots_[key].connection = std::move(connection);
   }
 }
 
-bool HttpServer::EvictLongestWaiting() {
+// Takes the oldest connection of whoever has the most.
+bool HttpServer::EvictConnection() {
+  std::map<std::optional<std::string>, std::size_t> counts;
+  std::size_t most = 0;
+  for (const auto& [key, slot] : slots_) most = std::max(most, ++counts[slot.owner]);
+  const auto now = Clock::now();
   auto victim = slots_.end();
-  auto oldest = Clock::now() - kEvictionAge;
+  std::tuple<bool, std::size_t, Clock::duration> highest;
   for (auto it = slots_.begin(); it != slots_.end(); ++it) {
-    if (it->second.with_worker || it->second.connection->waiting_since() >= oldest) continue;
+    const Slot& slot = it->second;
+    if (slot.with_worker) continue;
+    const auto age = now - slot.connection->waiting_since();
+    const bool is_spent = slot.is_refused && !slot.connection->is_responding();
+    if (!is_spent && (age <= kEvictionAge || (slot.is_waiting && counts[slot.owner] < most)))
+      continue;
+    const std::tuple rank(is_spent, counts[slot.owner], age);
+    if (rank < highest) continue;
     victim = it;
-    oldest = it->second.connection->waiting_since();
+    highest = rank;
   }
   if (victim == slots_.end()) return false;
-  counters_.evicted.Add();
-  LogDrop(*victim->second.connection, "idle while all 64 connections are in use and others wait");
-  slots_.erase(victim);
+  if (victim->second.is_waiting) {
+    RefuseCall(victim->second, "the call got no turn while all 64 connections are in use");
+    return false;  // until the response is written
+  }
+  if (!victim->second.is_refused) {
+    counters_.evicted.Add();
+    LogDrop(*victim->second.connection, "idle while all 64 connections are in use and others wait");
+  }
+  CloseSlot(victim);
   return true;
 }
 

@@ -11,11 +11,13 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
 #include <vector>
 
+#include "broker/admin/http/call_queue.h"
 #include "broker/admin/http/connection.h"
 #include "broker/admin/http/server_counters.h"
 #include "broker/net/poller.h"
@@ -34,6 +36,9 @@ class HttpServer {
     std::uint16_t port = 0;
     std::uint32_t workers = 1;
     TransportOptions transport;
+    // On the I/O thread: the request's owner in the CallQueue, or nothing if it needs no turn.
+    std::function<std::optional<std::string>(Connection&)> find_owner;
+    Response busy;  // for a call that gets no turn
   };
   // Runs on a worker thread.
   using Handler = std::function<Response(Connection&)>;
@@ -52,7 +57,12 @@ class HttpServer {
     std::unique_ptr<Connection> connection;
     bool ready = true;  // Advance() may make progress
     bool with_worker = false;
+    bool is_waiting = false;  // for its turn
+    bool is_refused = false;
+    std::uint64_t key = 0;
+    std::optional<std::string> owner;
   };
+  using Slots = std::map<std::uint64_t, Slot>;
 
   void Stop();
   void RunWorker();
@@ -64,9 +74,13 @@ class HttpServer {
   [[nodiscard]] bool CollectResponses();
   // Returns whether the connection stays open.
   [[nodiscard]] bool AdvanceConnection(Slot& slot);
+  void AdmitRequest(Slot& slot);
+  void PassToWorker(Slot& slot);
+  void RefuseCall(Slot& slot, std::string_view reason);
+  Slots::iterator CloseSlot(Slots::iterator slot);
   void CloseExpired();
   void AcceptConnections();
-  [[nodiscard]] bool EvictLongestWaiting();
+  [[nodiscard]] bool EvictConnection();
   void LogDrop(const Connection& connection, std::string_view reason);
 
   const Options options_;
@@ -76,7 +90,8 @@ class HttpServer {
   const std::uint16_t port_;
   net::Poller poller_;
 
-  std::map<std::uint64_t, Slot> slots_;
+  Slots slots_;
+  CallQueue calls_;
   std::uint64_t next_key_ = 1;
   bool backlog_pending_ = true;
   log::LineLimit drop_lines_{10};

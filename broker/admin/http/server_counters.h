@@ -7,11 +7,13 @@ namespace tern::admin::http {
 
 struct ServerCounters {
   Gauge connections;
+  Gauge waiting;  // calls
   // Connections that were dropped, by reason.
   Counter proxy_failed;
   Counter tls_failed;
   Counter timed_out;
   Counter evicted;
+  Counter busy;
 };
 
 }  // namespace tern::admin::http
