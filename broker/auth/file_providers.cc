@@ -29,15 +29,20 @@ Verdict LetIn(std::string_view provider, std::string user_name, const Credential
 
 bool AnonymousProvider::Takes(const Credentials& credentials) const {
   if (!credentials.listener.allow_anonymous) return false;
-  // The device of a deleted tenant must not come back as a global client.
-  const bool is_doubtful = credentials.password && credentials.tenant.empty() &&
-                           credentials.accounts != nullptr &&
-                           credentials.accounts->reserves_tenant_prefix;
   return !credentials.has_user_name() ||
-         (shown_names_ && !is_doubtful && credentials.listener.files.passwords == kCommonFile);
+         (shown_names_ && credentials.listener.files.passwords == kCommonFile);
 }
 
 void AnonymousProvider::Ask(const std::shared_ptr<const Credentials>& credentials, Reply reply) {
+  // The device of a deleted tenant must not come back as a global client.
+  if (credentials->has_user_name() && credentials->password && credentials->tenant.empty() &&
+      !credentials->listener.is_global && credentials->accounts != nullptr &&
+      credentials->accounts->reserves_tenant_prefix) {
+    return reply({Reason::kBadUserNameOrPassword,
+                  "unknown user; since the first tenant, it is admitted anonymously only on a "
+                  "listener that names a tenant or $global",
+                  "listeners[].tenant", nullptr});
+  }
   reply(LetIn(name(), credentials->user_name.value_or(""), *credentials, false));
 }
 

@@ -30,6 +30,7 @@ struct Accounts;
 struct ListenerPolicy {
   bool allow_anonymous = false;
   ListenerFiles files = {};
+  bool is_global = false;  // It serves no tenant's clients.
 };
 
 // A listener's address and transport, for hooks.

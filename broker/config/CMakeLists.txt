@@ -10,5 +10,5 @@ tern_library(tern_config
           override_source.cc quantity.cc setting_table.cc show.cc sink_check.cc sink_table.cc version.cc yaml_source.cc
           convert.cc mosquitto_bridges.cc mosquitto_file.cc mosquitto_globals.cc mosquitto_host.cc
           mosquitto_keys.cc mosquitto_listeners.cc mosquitto_plugins.cc mosquitto_source.cc
-          mosquitto_translator.cc tenant_check.cc unapplied.cc)
+          mosquitto_translator.cc tenant_check.cc tenant_warnings.cc unapplied.cc)
 set_property(SOURCE version.cc APPEND PROPERTY COMPILE_DEFINITIONS TERN_VERSION="${PROJECT_VERSION}")

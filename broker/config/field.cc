@@ -369,7 +369,8 @@ template <typename T>
 bool Parse(std::string_view text, Form form, Range range, T* out) {
   if constexpr (kIsNumber<T> || kIsDuration<T>) {
     const bool never = form == Form::kOrNever && EqualsIgnoringCase(text, "never");
-    const std::optional<std::uint64_t> value = never ? range.max : ParseNumber(text, form, out);
+    std::optional<std::uint64_t> value = never ? range.max : ParseNumber(text, form, out);
+    if (range.is_quota) value = ParseQuota(text, form == Form::kBytes, range.is_rate);
     if (!value || *value < range.min || *value > range.max) return false;
     if constexpr (kIsNumber<T>) {
       if (*value > std::numeric_limits<T>::max()) return false;

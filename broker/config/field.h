@@ -48,6 +48,9 @@ enum class Form : std::uint8_t {
 struct Range {
   std::uint64_t min = 0;
   std::uint64_t max = std::numeric_limits<std::uint64_t>::max();
+  // For ParseQuota().
+  bool is_quota = false;
+  bool is_rate = false;
 };
 
 // Writes the value of `text` to the field. Returns what was expected, as the end of a sentence

@@ -127,6 +127,30 @@ std::optional<std::uint64_t> ParseSize(std::string_view text) {
   return ScaleDecimal(*decimal, *unit, Remainder::kRoundUp);
 }
 
+std::optional<std::uint64_t> ParseQuota(std::string_view text, bool is_size, bool is_rate) {
+  text = Trim(text);
+  if (EqualsIgnoringCase(text, "unlimited")) return 0;
+  if (is_rate && text.ends_with("/s")) text.remove_suffix(2);
+  const auto is_digit = [text](std::size_t i) {
+    return i < text.size() && text[i] >= '0' && text[i] <= '9';
+  };
+  std::string plain;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] != '_' || i == 0 || !is_digit(i - 1) || !is_digit(i + 1)) plain += text[i];
+  }
+  return is_size ? ParseSize(plain) : ParseCount(plain);
+}
+
+std::string FormatRoundedSize(std::uint64_t bytes) {
+  constexpr const char* kNames[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+  std::size_t power = 0;
+  std::uint64_t unit = 1;
+  for (; bytes / unit >= 1024; unit *= 1024) ++power;
+  const std::uint64_t tenths = bytes / unit * 10 + (bytes % unit * 10 + unit / 2) / unit;
+  return std::to_string(tenths / 10) + (tenths % 10 == 0 ? "" : "." + std::to_string(tenths % 10)) +
+         kNames[power];
+}
+
 std::optional<std::uint64_t> ParseDurationMs(std::string_view text) {
   if (const auto seconds = ParseCount(text)) {
     return ScaleDecimal({*seconds}, {"", 1'000}, Remainder::kReject);

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace tern::config {
@@ -14,6 +15,13 @@ namespace tern::config {
 
 // Bytes: "512", "64KB", "1.5 GiB", "2Gi". A fraction of a byte is rounded up, as in Kubernetes.
 [[nodiscard]] std::optional<std::uint64_t> ParseSize(std::string_view text);
+
+// A count or size that may also be "unlimited" (0) or "10_000", and as a rate "5MiB/s".
+[[nodiscard]] std::optional<std::uint64_t> ParseQuota(std::string_view text, bool is_size,
+                                                      bool is_rate);
+
+// Rounded, for people: "1.5GiB".
+[[nodiscard]] std::string FormatRoundedSize(std::uint64_t bytes);
 
 // Whole milliseconds: "250ms", "1.5s", "1h30m", "2 weeks". A bare number is seconds.
 [[nodiscard]] std::optional<std::uint64_t> ParseDurationMs(std::string_view text);

@@ -9,9 +9,10 @@ constexpr std::uint64_t kTiB = 1ULL << 40U;
 constexpr std::uint64_t kDayMs = 86'400'000;
 // Five bytes of fixed header and a remaining length of 268,435,455 [MQTT 5.0, section 1.5.5].
 constexpr std::uint64_t kLargestPacket = 268'435'460;
-constexpr Range kQuotaCountRange{0, 1'000'000'000};
-constexpr Range kQuotaByteRateRange{0, kTiB};
-constexpr Range kQuotaSizeRange{0, 1024 * kTiB};
+constexpr Range kQuotaCountRange{0, 1'000'000'000, true};
+constexpr Range kQuotaRateRange{0, 1'000'000'000, true, true};
+constexpr Range kQuotaByteRateRange{0, kTiB, true, true};
+constexpr Range kQuotaSizeRange{0, 1024 * kTiB, true};
 
 using S = Settings;
 using enum Form;
@@ -244,7 +245,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
    "Default of tenants[].max_sessions, also for new run-time tenants."},
   {"tenancy.defaults.max_subscriptions", [](S& s) -> Field { return &s.tenancy.defaults.max_subscriptions; }, kPlain, kQuotaCountRange, kRunning,
    "Default of tenants[].max_subscriptions, also for new run-time tenants."},
-  {"tenancy.defaults.publish_rate", [](S& s) -> Field { return &s.tenancy.defaults.publish_rate; }, kPlain, kQuotaCountRange, kRunning,
+  {"tenancy.defaults.publish_rate", [](S& s) -> Field { return &s.tenancy.defaults.publish_rate; }, kPlain, kQuotaRateRange, kRunning,
    "Default of tenants[].publish_rate, also for new run-time tenants."},
   {"tenancy.defaults.publish_bytes_rate", [](S& s) -> Field { return &s.tenancy.defaults.publish_bytes_rate; }, kBytes, kQuotaByteRateRange, kRunning,
    "Default of tenants[].publish_bytes_rate, also for new run-time tenants."},
@@ -387,7 +388,7 @@ constexpr Setting<Tenant> kTenantSettings[] = {
    "Maximum durable sessions, for the whole cluster. 0: unlimited."},
   {"max_subscriptions", [](Tenant& t) -> Field { return &t.quotas.max_subscriptions; }, kPlain, kQuotaCountRange, kRunning,
    "Maximum subscriptions, for the whole cluster. 0: unlimited."},
-  {"publish_rate", [](Tenant& t) -> Field { return &t.quotas.publish_rate; }, kPlain, kQuotaCountRange, kRunning,
+  {"publish_rate", [](Tenant& t) -> Field { return &t.quotas.publish_rate; }, kPlain, kQuotaRateRange, kRunning,
    "Publishes per second before backpressure applies, for the whole cluster. 0: unlimited."},
   {"publish_bytes_rate", [](Tenant& t) -> Field { return &t.quotas.publish_bytes_rate; }, kBytes, kQuotaByteRateRange, kRunning,
    "Bytes of PUBLISH packets per second before backpressure applies, for the whole cluster. 0: unlimited."},

@@ -1,5 +1,6 @@
 #include "broker/config/stream_check.h"
 
+#include <algorithm>
 #include <set>
 
 #include "broker/config/assignment.h"
@@ -25,6 +26,11 @@ class StreamChecker : EntryChecker {
         Report(key + ".name", "another stream, queue or sink has this name");
       } else if (const auto rejection = editor_.Put(spec)) {
         ReportRejection(rejection->key.empty() ? key : key + '.' + rejection->key, *rejection);
+      } else if (const auto excess = within_quotas_.Put(spec);
+                 excess && excess->key == "max_bytes") {
+        // Only a warning, because a node starts without the entry.
+        loaded().warnings.push_back(
+            Problem(FindOrigin(key), key, "will be refused: " + excess->message));
       }
     }
   }
@@ -39,7 +45,18 @@ class StreamChecker : EntryChecker {
                                     "stream is created at run time"));
   }
 
+  // A run-time tenant's quotas are not known.
+  const tenancy::Tenant* FindTenant(std::string_view name) {
+    const std::vector<Tenant>& tenants = loaded().settings.tenants;
+    const auto found = std::ranges::find(tenants, name, &Tenant::name);
+    found_tenant_.quotas = found == tenants.end() ? tenancy::Quotas() : found->quotas;
+    return &found_tenant_;
+  }
+
+  tenancy::Tenant found_tenant_;
   streams::Editor editor_{{}, {}};
+  streams::Editor within_quotas_{
+      {}, {.find_tenant = [this](std::string_view name) { return FindTenant(name); }}};
   std::set<std::string> names_;
 };
 

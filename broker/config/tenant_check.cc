@@ -1,7 +1,9 @@
 #include "broker/config/tenant_check.h"
 
+#include <functional>
 #include <set>
 
+#include "broker/config/assignment.h"
 #include "broker/config/entry_checker.h"
 #include "broker/config/known_keys.h"
 #include "broker/mqtt/topic.h"
@@ -27,6 +29,17 @@ class TenantChecker : EntryChecker {
     ApplyDefaultQuotas(key, tenant);
   }
 
+  void WarnOfUnknownTenant(const std::string& entry, const std::string& tenant) {
+    if (!tenancy::IsValidName(tenant) || names_.contains(tenant) ||
+        loaded().settings.tenancy.auto_create)
+      return;
+    const std::string key = entry + ".tenant";
+    loaded().warnings.push_back(Problem(FindOrigin(key), key,
+                                        "tenant " + tenant +
+                                            " is not in the configuration; the entry works only if "
+                                            "that tenant is created at run time"));
+  }
+
   void CheckListener(const std::string& key, const Listener& listener) {
     if (listener.tenant == tenancy::kGlobal) {
       if (listener.tls.tenant != TlsTenant::kNone) {
@@ -35,6 +48,7 @@ class TenantChecker : EntryChecker {
     } else if (!listener.tenant.empty() && !tenancy::IsValidName(listener.tenant)) {
       Report(key + ".tenant", std::string("expected $global or a name; ") + tenancy::kNameRule);
     }
+    WarnOfUnknownTenant(key, listener.tenant);
     const std::string& prefix = listener.mount_point;
     if (prefix.empty()) return;
     if (prefix.size() > 1000 || prefix.starts_with('$') || !mqtt::ValidTopicName(prefix)) {
@@ -71,6 +85,15 @@ void FinishAndCheckTenants(Loaded& loaded) {
   for (std::size_t i = 0; i < settings.listeners.size(); ++i) {
     checker.CheckListener(FormatEntryKey("listeners", i), settings.listeners[i]);
   }
+  const auto check_list = [&checker](std::string_view list, const auto& entries, auto get_tenant) {
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+      checker.WarnOfUnknownTenant(FormatEntryKey(list, i), std::invoke(get_tenant, entries[i]));
+    }
+  };
+  check_list("streams", settings.streams, &streams::StreamSpec::tenant);
+  check_list("queues", settings.queues, &streams::QueueSpec::tenant);
+  check_list("sinks", settings.sinks, [](const Sink& sink) { return sink.source.tenant; });
+  check_list("bridges", settings.bridges, &Bridge::tenant);
 }
 
 }  // namespace tern::config

@@ -84,6 +84,7 @@ void Configuration::Apply(Node& node, std::vector<std::string> problems) {
   }
   const bool is_valid = reloaded.problems.empty();
   reloaded.unapplied = node.Reload(running.settings, reloaded.problems);
+  reloaded.warnings = node.ListOvercommitments();
   peer_files_.Watch(WatchPaths(ListPeerFiles(running.settings)));
   peer_files_.Reload(reloaded.problems);
   for (const config::UnappliedEntry& entry : reloaded.unapplied) {

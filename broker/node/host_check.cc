@@ -14,8 +14,10 @@
 #include <string>
 #include <system_error>
 
+#include "broker/admission/memory_watch.h"
 #include "broker/config/assignment.h"
 #include "broker/config/field.h"
+#include "broker/config/tenant_warnings.h"
 #include "broker/node/file_budget.h"
 #include "cluster/bootstrap/cluster_file.h"
 #include "storage/disk/data_dir_lock.h"
@@ -103,6 +105,7 @@ class HostChecker {
       }
     }
     if (!settings_.admin.http.empty()) CheckAddress("admin.http", settings_.admin.http);
+    if (settings_.cluster.seeds.empty()) CheckTenantQuotas();
     config::MakeOneLineEach(loaded_.problems);
     config::MakeOneLineEach(loaded_.warnings);
     return may_open_files && !problem.empty() ? ExitCode::kDataDirectory : ExitCode::kFailure;
@@ -120,6 +123,24 @@ class HostChecker {
   void WarnInUse(const std::string& key, const std::string& what, const std::string& holder) {
     loaded_.warnings.push_back(
         Locate(key, what + " is in use by " + holder + ", which must stop before the start"));
+  }
+
+  // Against the whole disk, because the start decides on the journal and the reserve.
+  void CheckTenantQuotas() {
+    std::vector<tenancy::Quotas> quotas;
+    quotas.reserve(settings_.tenants.size());
+    for (const config::Tenant& tenant : settings_.tenants) quotas.push_back(tenant.quotas);
+    std::error_code error;
+    std::filesystem::path path = MakeAbsolute(settings_.node.data_dir);
+    while (path.has_relative_path() && !std::filesystem::exists(path, error))
+      path = path.parent_path();
+    const std::uint64_t disk_bytes = std::filesystem::space(path, error).capacity;
+    const config::NodeCapacity node{
+        error ? 0 : disk_bytes, admission::BudgetOf(settings_.node.memory),
+        config::GetConnectionLimit(settings_, PlanFileBudget(settings_).client_fd_limit)};
+    for (std::string& warning : config::ListOvercommitments(settings_, quotas, 0, {&node, 1})) {
+      loaded_.warnings.push_back(std::move(warning));
+    }
   }
 
   void CheckOpenFileLimit() {

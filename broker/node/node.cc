@@ -235,15 +235,22 @@ admission::DiskWatch::Device Node::MakeDiskDevice() {
 }
 
 void Node::MakeDefinitionServices() {
-  definitions_ = std::make_unique<admin::DefinitionService>(
-      *calls_, accounts_, [this] { return storage_.GetUsableBytes(); });
-  tenants_ = std::make_unique<admin::TenantService>(*calls_, accounts_, *definitions_);
+  definitions_ = std::make_unique<admin::DefinitionService>(*calls_, accounts_, [this] {
+    return config::NodeCapacity{
+        storage_.GetUsableBytes(), memory_watch_->budget_bytes(),
+        config::GetConnectionLimit(settings_, file_budget_.client_fd_limit)};
+  });
+  tenants_ = std::make_unique<admin::TenantService>(*calls_, accounts_, *definitions_, settings_);
   tenants_->SetDefaults(settings_.tenancy.defaults);
   tenant_creator_ = std::make_unique<admin::TenantCreator>(*tenants_);
   tenant_deleter_ = std::make_unique<admin::TenantDeleter>(*tenants_);
   file_definitions_ = std::make_unique<admin::FileDefinitions>(
       *definitions_, accounts_.source(),
-      [this](auto edits) { return tenants_->Change(std::move(edits)); }, settings_);
+      [this](auto edits) {
+        std::vector<std::string> logged;
+        return tenants_->ChangeAndWarn(std::move(edits), logged);
+      },
+      settings_);
 }
 
 bool Node::Start(const std::function<bool()>& stopped) {
@@ -379,6 +386,12 @@ void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
                             (configuration_ != nullptr && configuration_->is_refused());
   facts.hooks = admin::DescribeHooks(settings_.hooks, hooks_);
   facts.unapplied_definitions = file_definitions_->ListProblems();
+  for (const config::Listener& listener : settings_.listeners) {
+    if (tenancy::IsValidName(listener.tenant) && !settings_.tenancy.auto_create &&
+        calls_->GetAccounts()->tenants.Find(listener.tenant) == nullptr) {
+      facts.unknown_tenants[BindText(listener.bind)] = listener.tenant;
+    }
+  }
   facts.stream_excess = definitions_->ExplainDiskExcess();
   facts.bridges = admin::DescribeBridges(calls_->name(), *bridges_);
 }
@@ -508,7 +521,7 @@ admin::CallTable Node::MakeCalls() {
   admin::AddTenantCalls(*tenants_, calls);
   admin::AddTenantUsageCalls(*calls_, calls);
   admin::AddSinkCalls(*calls_, nodes_.get(), sinks_, *definitions_, calls);
-  admin::AddExplainCalls(*calls_, nodes_.get(), settings_.hooks, calls);
+  admin::AddExplainCalls(*calls_, nodes_.get(), settings_, sinks_, calls);
   if (nodes_ != nullptr) admin::AddClusterWideTopicMetrics(*nodes_, calls);
   return calls;
 }

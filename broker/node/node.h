@@ -139,6 +139,10 @@ class Node {
   // added to `problems`. Returns the entries of `now` that are not in force.
   [[nodiscard]] std::vector<config::UnappliedEntry> Reload(const config::Settings& now,
                                                            std::vector<std::string>& problems);
+  // Where the tenants' quotas exceed what the cluster has. Asks the other nodes.
+  [[nodiscard]] std::vector<std::string> ListOvercommitments() const {
+    return tenants_->ListOvercommitments();
+  }
   // Where it listens, in the order of the settings, and the admin port (0: none); after Start().
   [[nodiscard]] const std::vector<std::uint16_t>& ports() const { return ports_; }
   [[nodiscard]] std::uint16_t admin_port() const { return admin_->port(); }

@@ -568,7 +568,9 @@ void Client::LogEnd(net::CloseCause cause) {
       std::string(accepted_ && !is_verified ? std::string_view() : end.user_name),
       end.peer,
       end.reason,
-      end.by_client};
+      end.by_client,
+      listener_,
+      accepted_ ? terms_.session_expiry_s : 0};
   if (accepted_) return sessions_.history().RecordDisconnect(client_id(), std::move(record));
   sessions_.history().RecordRefusal(client_id(), std::move(record));
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/admission/entrance.h"
+#include "broker/auth/accounts.h"
 #include "broker/auth/tenant_access.h"
 #include "broker/session/client.h"
 #include "broker/session/send.h"
@@ -336,8 +337,14 @@ void Client::BeginServing(const ClaimAnswer& answer) {
 void Client::Refuse(Reason reason, std::string_view why, const char* rule) {
   sessions_.counters().connect_refused.Add();
   // The log and the history must not blame a global client with the same identifier.
-  if (mount() == nullptr && !client_id().empty() && !FindTransportTenant().empty()) {
-    client_id_ = SharedText(tenancy::QualifyName(FindTransportTenant(), client_id()));
+  if (mount() == nullptr && !client_id().empty()) {
+    std::string_view home = FindTransportTenant();
+    const auth::Accounts* const accounts = sessions_.gate().accounts();
+    if (home.empty() && accounts != nullptr && connecting_ != nullptr) {
+      if (const auth::User* user = accounts->users.Find(connecting_->user_name))
+        home = user->tenant;
+    }
+    if (!home.empty()) client_id_ = SharedText(tenancy::QualifyName(home, client_id()));
   }
   mqtt::Connack connack;
   connack.reason = reason;

@@ -25,6 +25,7 @@ std::optional<ClientFacts> Client::Facts() const {
   if (subscriptions_ != nullptr) {
     facts.subscriptions = static_cast<std::uint32_t>(subscriptions_->size());
   }
+  facts.listener_index = listener_;
   facts.queued = static_cast<std::uint32_t>(outbound_.queued());
   facts.dropped = outbound_.dropped();
   facts.inflight = outbound_.outstanding();

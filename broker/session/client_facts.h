@@ -43,6 +43,7 @@ struct ClientFacts {
   std::uint64_t idle_ms = 0;       // since its last bytes
   std::uint32_t session_expiry_s = 0;
   std::uint16_t keep_alive_s = 0;
+  std::uint16_t listener_index = 0;  // for Sessions::listener()
   bool durable = false;
   // Of an ephemeral session; the store has them of a durable one.
   std::uint32_t subscriptions = 0;

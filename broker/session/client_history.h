@@ -30,6 +30,8 @@ struct ConnectionEnd {
   net::PeerAddress peer = {};
   mqtt::Reason reason = mqtt::Reason::kUnspecifiedError;
   bool by_client = false;
+  std::uint16_t listener = 0;  // for Sessions::listener()
+  std::uint32_t session_expiry_s = 0;
 };
 
 enum class Direction : std::uint8_t { kFromClient, kToClient };

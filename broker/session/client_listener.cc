@@ -28,6 +28,7 @@ ListenerOptions MakeListenerOptions(const config::Listener& listener, const conf
   options.user_name_as_client_id = listener.user_name_as_client_id;
   options.certificate_tenant = listener.tls.tenant;
   options.tenant = listener.tenant;
+  options.policy.is_global = listener.tenant == tenancy::kGlobal;
   options.mount_point = listener.mount_point;
   return options;
 }

@@ -95,9 +95,9 @@ TEST_F(NodeProblems, RefusedFilesAreListedUntilTheyLoad) {
 }
 
 TEST_F(NodeProblems, FullTenantsAreListedUpToALimit) {
-  facts_.full_tenants = {"acme"};
+  facts_.full_tenants["acme"] = "max_stored_bytes";
   EXPECT_THAT(Find(), ElementsAre("warning tenant_full acme"));
-  facts_.full_tenants.resize(1000, "other");
+  for (int i = 0; i < 1000; ++i) facts_.full_tenants[std::to_string(i)] = "max_stored_bytes";
   EXPECT_EQ(Find().size(), 20U);
 }
 

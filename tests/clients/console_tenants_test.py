@@ -71,6 +71,7 @@ class Section(TenantsTest):
         self.go("tenants")
         browser.wait_for_text("main", "No tenants.")
         browser.click("main button", "Add tenant")
+        browser.wait_for_text("dialog", "no longer admitted anonymously")
         browser.fill("dialog", name="a/b", max_connections="1", max_stored_bytes="much")
         browser.press("Enter")
         browser.wait_for_text("dialog .notice", "Stored bytes: expected a whole number")
@@ -88,6 +89,8 @@ class Section(TenantsTest):
             second.send(connect_packet("second"))
             second.expect(CONNACK, reason=0x97)
         browser.wait_for_text("tbody tr", "1 rejected connection")
+        browser.wait_for_texts("main .badge", ["at quota: connections"])
+        browser.wait_for_text("main", "Retained messages")
         self.check_page("tenant")
 
         browser.click("main button", "Edit quotas")
@@ -95,6 +98,10 @@ class Section(TenantsTest):
         browser.fill("dialog", max_connections="0", publish_rate="50")
         self.confirm("Save")
         browser.wait_for_texts("[data-title=Limit]", ["unlimited", "7", "unlimited", "1.5 GiB", "50/s", "unlimited"])
+        browser.click("main button", "Edit quotas")
+        browser.fill("dialog", max_stored_bytes="1000TiB")
+        self.confirm("Save")
+        browser.wait_for_text("main .notice", "max_stored_bytes add up to 1000TiB")
         for action, state in (("Disable", "disabled"), ("Enable", "enabled")):
             browser.click("main button", action)
             self.confirm(action)
@@ -189,6 +196,22 @@ class TenThousandTenants(TenantsTest):
         browser.wait_for_text("#tenant", "no such tenant")
         browser.wait_for_text("main", "Not available")
         self.check_page("unknown-tenant")
+
+    def test_all_tenants_are_searched_and_watched_and_a_choice_is_kept(self):
+        browser = self.browser
+        self.log_in(WRITER, "clients?prefix=beta-")
+        browser.wait_for_texts(FIRST_CELLS, ["$tenant/beta/beta-offline"])
+        self.go("explain?to=beta-offline")
+        browser.wait_for_text("main", "is known in tenant beta")
+        self.go("topics")
+        browser.wait_for_text("main", "sent by beta")
+        self.go("publish")
+        browser.fill("main", topic="typed")
+        self.go("publish?tenant=beta")
+        self.assertEqual(browser.evaluate("document.querySelector('[name=topic]').value"), "typed")
+        self.go("overview")
+        browser.click("header nav a", "Sinks")
+        browser.wait_for_texts("tbody a", ["beta-app"])
 
     def test_users_and_bans_belong_to_their_tenant(self):
         browser = self.browser

@@ -1,6 +1,7 @@
 // `tenancy`, `tenants`, and the tenants and mount points of listeners.
 #include <gmock/gmock.h>
 
+#include "broker/config/tenant_warnings.h"
 #include "broker/tenancy/names.h"
 #include "tests/config/config_files.h"
 
@@ -33,6 +34,42 @@ tenancy:
   const Loaded again = LoadText(EffectiveYaml(loaded));
   EXPECT_THAT(again.problems, IsEmpty());
   EXPECT_EQ(again.settings.tenants, loaded.settings.tenants);
+}
+
+TEST_F(TenantConfig, QuotasTakeTheSpellingsThatPeopleUse) {
+  EXPECT_THAT(LoadText("tenants: [{name: a, max_connections: 10_000, max_sessions: unlimited, "
+                       "publish_rate: 5/s, publish_bytes_rate: 1KiB/s}]")
+                  .settings.tenants,
+              ElementsAre(Tenant{"a", {10'000, 0, 0, 5, 1024, 0}}));
+  EXPECT_FALSE(LoadText("tenants: [{name: a, max_stored_bytes: 1KiB/s}]").ok());
+  EXPECT_FALSE(LoadText("tenants: [{name: a, max_sessions: 1_}]").ok());
+}
+
+TEST_F(TenantConfig, UnknownTenantsAndStreamsAboveTheQuotaAreWarnedOf) {
+  const Loaded loaded = LoadText(R"(
+tenants: [{name: a, max_stored_bytes: 8MiB}]
+listeners: [{bind: "127.0.0.1:1883", tenant: b}]
+streams:
+  - {name: s, tenant: a, filters: [x], max_bytes: 9MiB}
+  - {name: s, tenant: c, filters: [x]})");
+  EXPECT_THAT(loaded.problems, IsEmpty());
+  for (const char* words : {"tenant b is not", "tenant c is not", "90 % of its max_stored_bytes"}) {
+    EXPECT_THAT(loaded.warnings, testing::Contains(HasSubstr(words)));
+  }
+}
+
+TEST_F(TenantConfig, QuotasAreAddedUpAgainstTheNodes) {
+  const Settings settings = LoadText("listeners: [{bind: '127.0.0.1:1883'}]").settings;
+  std::vector<NodeCapacity> nodes = {{2000, 1'000'000, 10}, {1000, 1'000'000, 10}};
+  const auto check = [&](const tenancy::Quotas& each) {
+    return ListOvercommitments(settings, std::vector(2, each), 100, nodes);
+  };
+  EXPECT_THAT(check({10, 400, 100, 0, 0, 300}), IsEmpty());
+  EXPECT_THAT(check({.max_stored_bytes = 301}), ElementsAre(HasSubstr("room for 600B")));
+  EXPECT_THAT(check({.max_connections = 11}), ElementsAre(HasSubstr("accept 20")));
+  EXPECT_THAT(check({.max_sessions = 501}), ElementsAre(HasSubstr("have 1.9MiB")));
+  nodes.emplace_back();
+  EXPECT_THAT(check({.max_connections = 11}), IsEmpty());
 }
 
 TEST_F(TenantConfig, OnlyTenantsAndDefaultsAreReloaded) {

@@ -80,7 +80,7 @@ class CommonCases:
         self.assertIn("500", self.await_sink(state="retrying", lag_messages="2")["last_error"])
         self.assertRegex(self.ctl("sink show @"), r"\n\d+ +\d+ +\S+ +retrying +yes +2 .*500")
         self.await_metric("ternmq_sink_up", len(self.nodes) - 1, sink=self.name)
-        self.assertIn("because the sink is retrying", self.ctl("explain --topic @/a"))
+        self.assertRegex(self.ctl("explain --topic @/a"), r"(?s)Sink @ is retrying.*because the sink is retrying")
         self.assertIn("becomes a dead letter", self.ctl("sink skip @"))
         self.await_sink(state="running", lag_messages="0", dead_letters="1")
         self.assertRegex(self.ctl("stream read @.dead"), "skipped: .*500.*poison")

@@ -1,6 +1,7 @@
 """Operating streams and work queues with ternctl and the API, on one node and on three."""
 
 import base64
+import concurrent.futures
 import json
 import os
 import signal
@@ -17,6 +18,7 @@ from harness import BrokerProcess, Program, main, wait_for  # noqa: E402
 from raw_client import PUBACK, RawClient, unique  # noqa: E402
 from support.admin_port import ask  # noqa: E402
 from support.cluster import Cluster, are_leaders_spread  # noqa: E402
+from support.hung_thread import stop_store_thread  # noqa: E402
 
 DEADLINE_S = 60
 FAILED = 0x80
@@ -397,6 +399,28 @@ class ThreeNodes(CommonCases, StreamCase):
     def setUpClass(cls):
         cls.nodes = cls.enterClassContext(Cluster(3)).nodes
         wait_for(lambda: are_leaders_spread(cls.nodes), "spread leaders", DEADLINE_S, 0.05)
+
+
+class LargeRecords(unittest.TestCase):
+    def test_a_page_advances_although_finding_the_oldest_record_takes_all_its_time(self):
+        node = self.enterContext(BrokerProcess({"mqtt.max_packet_size": "8MiB", "node.workers": 1}))
+        stream = {"name": "large", "filters": ["#"], "partitions": 16, "max_bytes": "256MiB"}
+        self.assertEqual(ask(node, "POST", "/streams", stream)[0], 200)
+        topics = [f"camera/{number}" for number in range(3)]
+        with RawClient(node.port) as client:
+            for topic in topics:
+                client.publish_acked(topic, bytes(4 << 20))
+        pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(1))
+        read, cursor = [], ""
+        while len(read) < len(topics):
+            with stop_store_thread(node):
+                call = pool.submit(ask, node, "GET", f"/export/streams/large?max_payload_bytes=1&cursor={cursor}")
+                concurrent.futures.wait([call], 0.7)  # A page has 0.5 s.
+            page = call.result()[1]
+            self.assertTrue(page["messages"], page)
+            read += [message["topic"] for message in page["messages"]]
+            cursor = page["resume"]
+        self.assertEqual(read, topics)
 
 
 class Access(StreamCase):

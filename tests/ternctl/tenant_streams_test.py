@@ -61,6 +61,14 @@ class TenantCase(unittest.TestCase):
 
 
 class Streams(TenantCase):
+    def test_a_qualified_stream_takes_a_local_filter(self):
+        self.start()
+        self.ctl("stream add log # --max-bytes 1MiB", "acme")
+        self.publish("a/1")
+        self.publish("b/1")
+        for wanted in ("a/#", "$tenant/acme/a/#"):
+            self.assertEqual([row[0] for row in self.read(f"acme:log {wanted}", "")], ["$tenant/acme/a/1"])
+
     def test_replay_and_durable_readers_in_a_cluster(self):
         self.start(3)
         for tenant in self.ports:

@@ -407,7 +407,11 @@ class RowWriter {
     std::vector<std::string> cells;
     for (const Column& column : command_.columns) {
       const auto show = column.show != nullptr ? column.show : &Shown;
-      cells.push_back(row.contains(column.field) ? show(row[column.field]) : "");
+      if (column.field == nullptr) {
+        cells.push_back(show(row));
+      } else {
+        cells.push_back(row.contains(column.field) ? show(row[column.field]) : "");
+      }
     }
     return cells;
   }

@@ -25,7 +25,7 @@ struct Parameter {
 
 struct Column {
   const char* title;
-  const char* field;
+  const char* field;                                 // null: the whole row
   std::string (*show)(const Json& value) = nullptr;  // else Shown()
 };
 

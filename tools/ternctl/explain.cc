@@ -1,11 +1,13 @@
 #include "tools/ternctl/explain.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "broker/config/quantity.h"
 #include "tools/ternctl/admin_commands.h"
 #include "tools/ternctl/text_table.h"
 
@@ -20,6 +22,8 @@ struct ExplainArguments {
   std::string user;
   std::string qos;
   std::string limit;
+  std::string size;
+  bool retain = false;
 };
 
 std::string FormatLabelledLine(const std::string& label, const std::string& text) {
@@ -63,6 +67,8 @@ std::string FormatClientReport(const std::string& role, const Json& client) {
     text += FormatLabelledLine("Publish", client["may_publish"].value("detail", ""));
     text += FormatLabelledLine("Read", client["may_read"].value("detail", ""));
   }
+  if (const std::string mount = client.value("mount_point", ""); !mount.empty())
+    text += FormatLabelledLine("Mount point", mount);
   if (client.contains("session")) {
     const Json& session = client["session"];
     text +=
@@ -165,6 +171,12 @@ std::string FormatMessageExplanation(const Json& answer) {
   return text;
 }
 
+std::string ConvertPayloadSize(const std::string& text) {
+  const auto bytes = config::ParseSize(text);
+  if (!bytes) throw CLI::ValidationError(std::string(config::kSizeForms));
+  return std::to_string(std::min<std::uint64_t>(*bytes, UINT32_MAX));
+}
+
 Answer RunExplain(const AdminPort& port, const ExplainArguments& arguments, Output output) {
   const bool is_client = !arguments.client.empty();
   const Json answer =
@@ -175,6 +187,8 @@ Answer RunExplain(const AdminPort& port, const ExplainArguments& arguments, Outp
                             {"to", arguments.to},
                             {"user", arguments.user},
                             {"qos", arguments.qos},
+                            {"retain", arguments.retain ? "true" : ""},
+                            {"payload_bytes", arguments.size},
                             {"limit", arguments.limit}});
   std::string text = answer.dump() + "\n";
   if (output == Output::kTable) {
@@ -195,7 +209,8 @@ void AddExplainCommand(CLI::App& app, const std::function<void(const PortCommand
                          "Say what would happen to a message, without sending it,\n"
                          "or why a client left, was refused or lost messages");
   CLI::Option* const topic =
-      command->add_option("--topic", arguments->topic, "Topic of the message")->type_name("TOPIC");
+      command->add_option("--topic", arguments->topic, "Topic, as its publisher writes it")
+          ->type_name("TOPIC");
   for (CLI::Option* const option : {
            command->add_option("--from", arguments->from, "Its publisher, whose rights are checked")
                ->type_name("CLIENT"),
@@ -209,6 +224,10 @@ void AddExplainCommand(CLI::App& app, const std::function<void(const PortCommand
            command->add_option("-q,--qos", arguments->qos, "QoS of the message; default: 1")
                ->type_name("QOS")
                ->check(CLI::Range(0U, 2U).description("")),
+           command->add_flag("-r,--retain", arguments->retain, "The message is retained"),
+           command->add_option("--size", arguments->size, "Size of its payload, such as 2MiB")
+               ->type_name("SIZE")
+               ->transform(&ConvertPayloadSize),
            command
                ->add_option("--limit", arguments->limit,
                             "Maximum number of listed subscribers, up to 1000; default: 20")

@@ -38,6 +38,9 @@ Answer Reload(const AdminPort& port, Output output) {
     answer.exit_code = kFailed;
     answer.problem += "ternctl: " + Printable(problem.get<std::string>()) + "\n";
   }
+  for (const Json& warning : reloaded.value("warnings", Json::array())) {
+    answer.problem += "ternctl: warning: " + Printable(warning.get<std::string>()) + "\n";
+  }
   if (output == Output::kJson) {
     answer.output = reloaded.dump() + "\n";
     return answer;

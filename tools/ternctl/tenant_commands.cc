@@ -1,8 +1,10 @@
 #include "tools/ternctl/tenant_commands.h"
 
+#include <unistd.h>
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>
+#include <iostream>
 #include <memory>
 #include <string>
 #include <utility>
@@ -27,7 +29,7 @@ constexpr std::array<QuotaOption, 6> kQuotaOptions = {{
     {"max_subscriptions", "subscriptions", false, "Subscriptions"},
     {"publish_rate", "publish_rate", false, "Published messages per second"},
     {"publish_bytes_rate", "publish_bytes_rate", true, "Published bytes per second, such as 5MiB"},
-    {"max_stored_bytes", "stored_bytes", true, "Size of its queues, retained messages and streams"},
+    {"max_stored_bytes", "stored_bytes", true, "Size of all that the broker holds for it"},
 }};
 
 template <std::size_t kQuota>
@@ -35,10 +37,48 @@ std::string ShowQuotaUse(const Json& usage) {
   return usage.is_object() ? usage.value(kQuotaOptions[kQuota].usage, "0") : "0";
 }
 
+// "connections=3/100,stored_bytes=1.5MiB/1GiB"
+std::string ShowQuotaLimits(const Json& tenant) {
+  const Json usage = tenant.value("usage", Json::object());
+  std::string text;
+  for (const QuotaOption& quota : kQuotaOptions) {
+    const auto format = [&quota](const std::string& number) {
+      return quota.is_size ? config::FormatRoundedSize(config::ParseCount(number).value_or(0))
+                           : number;
+    };
+    const std::string limit = tenant.value(quota.key, "0");
+    if (limit == "0") continue;
+    text.append(text.empty() ? "" : ",").append(quota.usage).append("=");
+    text.append(format(usage.value(quota.usage, "0"))).append("/").append(format(limit));
+  }
+  return text.empty() ? "unlimited" : text;
+}
+
+std::string ShowReachedQuotas(const Json& usage) {
+  std::string text;
+  for (const Json& quota : usage.value("reached", Json::array()))
+    text.append(text.empty() ? "" : ",").append(quota.get<std::string>());
+  return text.empty() ? "-" : text;
+}
+
+// The first tenant cannot be undone, so a person is asked. A script gets the response's warning.
+bool ConfirmFirstTenant(const AdminPort& port) {
+  if (::isatty(STDIN_FILENO) == 0 || ::isatty(STDERR_FILENO) == 0) return true;
+  const std::string warning =
+      port.Ask("GET", "/tenants", {{"limit", "1"}}).value("first_tenant_warning", "");
+  if (warning.empty()) return true;
+  std::cerr << "ternctl: warning: " << Printable(warning) << "\nAdd the tenant? [y/N] ";
+  std::string reply;
+  std::getline(std::cin, reply);
+  return reply.starts_with('y') || reply.starts_with('Y');
+}
+
 std::string FormatTenant(const Json& tenant) {
   Json usage = tenant.value("usage", Json::object());
   const Json rejections = usage.value("rejections", Json::object());
-  usage.erase("rejections");
+  const Json kinds = usage.value("stored_by_kind", Json::object());
+  const std::string reached = ShowReachedQuotas(usage);
+  for (const char* field : {"rejections", "stored_by_kind", "reached"}) usage.erase(field);
   TextTable quotas({"QUOTA", "USED", "LIMIT", "REJECTIONS"});
   for (const QuotaOption& quota : kQuotaOptions) {
     const std::string limit = tenant.value(quota.key, "0");
@@ -51,7 +91,10 @@ std::string FormatTenant(const Json& tenant) {
     fields.Add({field, Shown(tenant.at(field))});
   }
   for (const auto& [field, value] : usage.items()) fields.Add({field, Shown(value)});
-  return fields.Take() + "\n" + quotas.Take();
+  fields.Add({"reached", reached});
+  TextTable stored({"STORED", "BYTES"});
+  for (const auto& [kind, bytes] : kinds.items()) stored.Add({kind, Shown(bytes)});
+  return fields.Take() + "\n" + quotas.Take() + (kinds.empty() ? "" : "\n" + stored.Take());
 }
 
 class TenantCommandBuilder {
@@ -73,7 +116,9 @@ class TenantCommandBuilder {
                              {"SESSIONS", "usage", &ShowQuotaUse<1>},
                              {"SUBSCRIPTIONS", "usage", &ShowQuotaUse<2>},
                              {"MESSAGES/S", "usage", &ShowQuotaUse<3>},
-                             {"STORED", "usage", &ShowQuotaUse<5>}}};
+                             {"STORED", "usage", &ShowQuotaUse<5>},
+                             {"REACHED", "usage", &ShowReachedQuotas},
+                             {"QUOTAS", nullptr, &ShowQuotaLimits}}};
     CLI::App& command = AddCommand(
         "list", "List tenants with their usage",
         [list, given = given_](const AdminPort& port, Output output) {
@@ -100,6 +145,8 @@ class TenantCommandBuilder {
                       const Json& fields) {
     return AddName(
         AddCommand(name, help, [=, given = given_](const AdminPort& port, Output output) {
+          if (name == "add" && !ConfirmFirstTenant(port))
+            return Answer{kFailed, {}, "ternctl: no tenant was added\n"};
           Json body = fields;
           if (!body.is_null()) body.update(given->quotas);
           if (name == "add") body["name"] = given->name;
@@ -107,10 +154,14 @@ class TenantCommandBuilder {
                                     ? port.Ask("POST", "/tenants", {}, body)
                                     : port.Ask(body.is_null() ? "DELETE" : "POST",
                                                "/tenants/{name}", {{"name", given->name}}, body);
+          std::string warnings;
+          for (const Json& warning : response.value("warnings", Json::array())) {
+            warnings += "ternctl: warning: " + Printable(warning.get<std::string>()) + "\n";
+          }
           return Answer{
               0,
               (output == Output::kJson ? response.dump() : done + " tenant " + given->name) + "\n",
-              {}};
+              std::move(warnings)};
         }));
   }
 
@@ -119,7 +170,7 @@ class TenantCommandBuilder {
       std::string option = std::string("--") + quota.key;
       std::ranges::replace(option, '_', '-');
       const auto take = [quota, option, given = given_](const std::string& text) {
-        const auto value = quota.is_size ? config::ParseSize(text) : config::ParseCount(text);
+        const auto value = config::ParseQuota(text, quota.is_size, option.ends_with("rate"));
         if (!value) {
           throw CLI::ValidationError(
               option, std::string(quota.is_size ? config::kSizeForms : "expected a number"));

@@ -16,6 +16,7 @@ tern_library(tern_admin_calls
     publish_calls.cc
     queue_calls.cc
     queue_reader.cc
+    quota_state.cc
     record_pages.cc
     retained_calls.cc
     session_calls.cc

@@ -29,6 +29,7 @@ void Show(const replica::StoreView& leader, std::uint32_t shard,
     session.set_expires_in_s(static_cast<std::uint32_t>((left_ms + 999) / 1000));
   }
   session.set_subscriptions(static_cast<std::uint32_t>(record.subscriptions.size()));
+  session.set_queued_bytes(record.queue.waiting_bytes());
   session.set_queued(static_cast<std::uint32_t>(record.queue.messages().size()));
   session.set_dropped(record.queue.dropped());
   if (record.will != nullptr) {

@@ -4,11 +4,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 #include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/row_writers.h"
 #include "broker/admin/explain/match_result.h"
+#include "broker/admin/explain/refusal.h"
 #include "broker/admin/explain/stream_match.h"
 #include "broker/admin/streams/shard_rpc.h"
 #include "broker/auth/accounts.h"
@@ -24,6 +27,7 @@ namespace v1 = ternmq::admin::v1;
 using google::protobuf::util::TimeUtil;
 
 constexpr int kReportedDropsMax = 20;
+constexpr std::size_t kNamesakesMax = 10;
 
 google::protobuf::Timestamp ToTimestamp(std::uint64_t loop_ms, const net::Loop& loop) {
   const auto age = std::chrono::milliseconds(loop.now_ms() - std::min(loop_ms, loop.now_ms()));
@@ -58,6 +62,7 @@ void WriteConnectionEnd(const session::ConnectionEnd& end, const net::Loop& loop
   message.set_node(node);
   if (!node.empty()) message.set_address(end.peer.ToString());
   message.set_user_name(end.user_name);
+  message.set_session_expiry_s(end.session_expiry_s);
 }
 
 void WriteHistory(const session::ClientHistory::Record& record, const net::Loop& loop,
@@ -135,16 +140,30 @@ StoreInspection InspectSession(NodeCalls& node, const v1::InspectClientRequest& 
 }
 
 // On the reactor.
-v1::ClientReport InspectConnection(NodeCalls& node, session::Sessions& sessions,
-                                   net::ConnectionHandle connection,
-                                   const v1::InspectClientRequest& request) {
-  v1::ClientReport report;
-  WriteHistory(sessions.history().Find(request.client_id()), sessions.reactor(), node.name(),
-               report);
+v1::InspectClientResponse InspectConnection(NodeCalls& node, session::Sessions& sessions,
+                                            net::ConnectionHandle connection,
+                                            const v1::InspectClientRequest& request) {
+  v1::InspectClientResponse response;
+  v1::ClientReport& report = *response.mutable_report();
+  const auto add_listener = [&](std::uint16_t index, std::int64_t until_ms) {
+    const session::ListenerOptions& options = sessions.listener(index);
+    v1::ListenerUse& use = *response.add_listeners();
+    use.set_until_ms(until_ms);
+    use.set_mount_point(options.mount_point);
+    use.set_acl_file(options.policy.files.acl);
+    use.set_max_qos(options.max_qos);
+  };
+  const session::ClientHistory::Record history = sessions.history().Find(request.client_id());
+  WriteHistory(history, sessions.reactor(), node.name(), report);
+  if (history.disconnect) {
+    add_listener(history.disconnect->listener,
+                 TimeUtil::TimestampToMilliseconds(report.last_disconnect().time()));
+  }
   const session::Client* const client = connection ? sessions.Find(connection) : nullptr;
   const std::optional<session::ClientFacts> facts =
       client != nullptr ? client->Facts() : std::nullopt;
-  if (!facts) return report;
+  if (!facts) return response;
+  add_listener(facts->listener_index, INT64_MAX);
   WriteClientRow(node, *facts, *report.mutable_connection());
   WriteRights(node, sessions.gate(), *client->GetIdentity(), request.topic(), report);
   if (report.may_publish().allowed() && request.qos() != 0 && sessions.disk_full()) {
@@ -154,9 +173,56 @@ v1::ClientReport InspectConnection(NodeCalls& node, session::Sessions& sessions,
   }
   if (report.may_publish().allowed() && request.qos() != 0 &&
       sessions.IsTenantFull(request.topic())) {
-    DenyAccess(tenancy::kTenantIsFull, *report.mutable_may_publish());
+    DenyAccess("cannot store the message: " + DescribeFullTenant(node, request.topic()),
+               *report.mutable_may_publish());
   }
-  return report;
+  return response;
+}
+
+// Adds the tenants of those identifiers that have a connection, a session or a history here.
+bool FindKnownClients(NodeCalls& node, const std::vector<std::string>& ids,
+                      std::set<std::string>& tenants) {
+  auto known = AskPerClient(node.store(), ids, [](replica::ShardLoop& loop, const std::string& id) {
+    const replica::ShardView& shard = loop.view().OfClient(id);
+    return loop.store().ConnectionOf(id) || (shard.leads() && shard.FindSession(id) != nullptr)
+               ? id
+               : std::string();
+  });
+  if (!known) return false;
+  for (const auto& each : node.reactors()) {
+    const auto recorded = Ask(each->reactor(), [&sessions = *each, left = ids]() mutable {
+      std::erase_if(left, [&sessions](const std::string& id) {
+        const session::ClientHistory::Record record = sessions.history().Find(id);
+        return !record.disconnect && !record.refusal;
+      });
+      return left;
+    });
+    if (!recorded) return false;
+    known->insert(known->end(), recorded->begin(), recorded->end());
+  }
+  for (const std::string& id : *known) {
+    const std::string_view tenant = tenancy::SplitName(id).tenant;
+    if (!id.empty()) tenants.emplace(tenant.empty() ? tenancy::kGlobal : tenant);
+  }
+  return true;
+}
+
+Outcome FindNamesakes(NodeCalls& node, const std::string& client_id, v1::ClientReport& report) {
+  const auto name = tenancy::SplitName(client_id);
+  const std::size_t ids_per_turn = 1 + 65'536 / (128 + client_id.size());
+  std::vector<std::string> ids;
+  if (!name.tenant.empty()) ids.emplace_back(name.local);
+  std::set<std::string> tenants;
+  bool is_in_time = true;
+  node.GetAccounts()->tenants.VisitAfter({}, [&](const tenancy::Tenant& tenant) {
+    if (tenant.name != name.tenant) ids.push_back(tenancy::QualifyName(tenant.name, name.local));
+    if (ids.size() >= ids_per_turn)
+      is_in_time = FindKnownClients(node, std::exchange(ids, {}), tenants);
+    return is_in_time && tenants.size() < kNamesakesMax;
+  });
+  if (!is_in_time || !FindKnownClients(node, ids, tenants)) return TooSlow();
+  for (const std::string& tenant : tenants) report.add_found_in(tenant);
+  return {};
 }
 
 // A shard's leader records some ends a moment after the client's own node, and knows less.
@@ -193,6 +259,12 @@ void MergeClientReport(const v1::ClientReport& part, v1::ClientReport& report) {
   if (part.has_last_refusal() && part.last_refusal().time() > report.last_refusal().time()) {
     *report.mutable_last_refusal() = part.last_refusal();
   }
+  for (const std::string& tenant : part.found_in()) {
+    const auto& known = report.found_in();
+    if (std::cmp_less(known.size(), kNamesakesMax) &&
+        std::find(known.begin(), known.end(), tenant) == known.end())
+      report.add_found_in(tenant);
+  }
   auto& drops = *report.mutable_drops();
   for (const v1::DroppedMessages& row : part.drops()) {
     const auto same = std::find_if(drops.begin(), drops.end(), [&row](const auto& other) {
@@ -213,6 +285,8 @@ void MergeClientReport(const v1::ClientReport& part, v1::ClientReport& report) {
 
 Outcome InspectClient(NodeCalls& node, const v1::InspectClientRequest& request,
                       v1::InspectClientResponse& response) {
+  if (request.find_namesakes())
+    return FindNamesakes(node, request.client_id(), *response.mutable_report());
   const auto stored = Ask(node.store().OfClient(request.client_id()).loop(),
                           [&node, request] { return InspectSession(node, request); });
   if (!stored) return TooSlow();
@@ -226,15 +300,20 @@ Outcome InspectClient(NodeCalls& node, const v1::InspectClientRequest& request,
       return InspectConnection(node, sessions, connection, request);
     });
     if (!part) return TooSlow();
-    MergeClientReport(*part, *response.mutable_report());
+    MergeClientReport(part->report(), *response.mutable_report());
+    response.mutable_listeners()->MergeFrom(part->listeners());
   }
   return {};
 }
 
 Outcome JudgeByNames(NodeCalls& node, const std::string& tenant, const std::string& topic,
-                     v1::ClientReport& report, std::vector<std::string>& notes) {
+                     const v1::ListenerUse* listener, v1::ClientReport& report,
+                     std::vector<std::string>& notes) {
+  const bool has_listener = listener != nullptr;
+  const auth::FileId acl = has_listener ? listener->acl_file() : auth::kCommonFile;
   auto judged = Ask(node.store().first().loop(), [&node, &gate = node.store().first().gate(),
-                                                  tenant, topic, report]() mutable {
+                                                  tenant, topic, report, has_listener,
+                                                  acl]() mutable {
     const std::string& name = report.user_name();
     const auth::User* const user =
         gate.accounts() == nullptr ? nullptr : gate.accounts()->users.Find(name);
@@ -246,14 +325,16 @@ Outcome JudgeByNames(NodeCalls& node, const std::string& tenant, const std::stri
       // Only the client ID carries the tenant, so it needs a placeholder.
       client_id = tenancy::QualifyName(home, is_unnamed ? "?" : client_id);
     }
-    const auto identity = auth::MakeIdentityFromNames(name, client_id);
-    WriteRights(node, gate, *identity, topic, report);
-    DenyIfLockedOut(gate, identity->names(), report);
+    auth::Identity identity = *auth::MakeIdentityFromNames(name, client_id);
+    identity.files.acl = acl;
+    WriteRights(node, gate, identity, topic, report);
+    DenyIfLockedOut(gate, identity.names(), report);
     std::vector<std::string> doubts;
     if (!gate.DecidesByName()) {
-      doubts.emplace_back(
-          "rules from a token, a service or a listener's own ACL file were not applied: they are "
-          "known only for a connection or a durable session");
+      doubts.push_back(
+          std::string(has_listener ? "rules from a token or a service"
+                                   : "rules from a token, a service or a listener's own ACL file") +
+          " were not applied: they are known only for a connection or a durable session");
     }
     if (!name.empty() && user == nullptr && !gate.access()->ListsUser(name)) {
       doubts.push_back("user " + name + " is neither a run-time user nor in a password file");

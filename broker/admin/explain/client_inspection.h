@@ -17,9 +17,10 @@ Outcome InspectClient(NodeCalls& node, const ternmq::admin::v1::InspectClientReq
 void MergeClientReport(const ternmq::admin::v1::ClientReport& part,
                        ternmq::admin::v1::ClientReport& report);
 
-// Sets the rights of `report` from its client identifier and user name alone, and appends what that
-// may miss to `notes`.
+// Sets the rights of `report` from its client identifier, its user name and its listener (null: not
+// known), and appends what that may miss to `notes`.
 Outcome JudgeByNames(NodeCalls& node, const std::string& tenant, const std::string& topic,
+                     const ternmq::admin::v1::ListenerUse* listener,
                      ternmq::admin::v1::ClientReport& report, std::vector<std::string>& notes);
 
 // Of the session's last client. Null if its rights may depend on a login that was not stored, as

@@ -6,6 +6,8 @@
 #include <chrono>
 #include <functional>
 #include <map>
+#include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,13 +16,15 @@
 #include "broker/admin/calls/page.h"
 #include "broker/admin/explain/client_inspection.h"
 #include "broker/admin/explain/match_result.h"
+#include "broker/admin/explain/refusal.h"
 #include "broker/admin/explain/stream_match.h"
 #include "broker/admin/explain/summary.h"
 #include "broker/admin/explain/topic_match.h"
+#include "broker/admin/sinks/sink_report.h"
 #include "broker/admin/streams/shard_rpc.h"
-#include "broker/mqtt/reserved_topics.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/reserved_ids.h"
+#include "broker/sink/target.h"
 #include "ternmq/admin/v1/sinks.pb.h"
 
 namespace tern::admin {
@@ -69,6 +73,7 @@ class Participants {
     return responses;
   }
 
+  [[nodiscard]] bool has_tenants() const { return !node_.GetAccounts()->tenants.empty(); }
   [[nodiscard]] const std::vector<std::string>& down() const { return down_; }
 
   void ReportMissing(const std::string& node, const std::string& reason) {
@@ -98,6 +103,28 @@ void InferLastDisconnect(v1::ClientReport& report) {
   end.set_user_name(session.user_name());
 }
 
+using MaybeListener = std::optional<v1::ListenerUse>;
+
+MaybeListener FindLatestListener(const std::vector<v1::InspectClientResponse>& parts) {
+  MaybeListener latest;
+  for (const v1::InspectClientResponse& part : parts) {
+    for (const v1::ListenerUse& use : part.listeners()) {
+      if (!latest || use.until_ms() > latest->until_ms()) latest = use;
+    }
+  }
+  return latest;
+}
+
+void AddNamesakes(Participants& participants, v1::ClientReport& report) {
+  v1::InspectClientRequest request;
+  request.set_client_id(report.client_id());
+  request.set_find_namesakes(true);
+  for (const auto& part : participants.Run("InspectClient", request, &InspectClient)) {
+    // A node of 0.8 repeats its whole report instead.
+    if (!part.report().found_in().empty()) MergeClientReport(part.report(), report);
+  }
+}
+
 v1::ClientReport CollectClientReport(Participants& participants, const std::string& client_id,
                                      const std::string& topic, std::uint32_t qos) {
   v1::InspectClientRequest request;
@@ -107,7 +134,10 @@ v1::ClientReport CollectClientReport(Participants& participants, const std::stri
   v1::ClientReport report;
   report.set_client_id(client_id);
   bool has_leader = false;
-  for (const auto& part : participants.Run("InspectClient", request, &InspectClient)) {
+  const auto parts = participants.Run("InspectClient", request, &InspectClient);
+  if (const auto listener = FindLatestListener(parts))
+    report.set_mount_point(listener->mount_point());
+  for (const auto& part : parts) {
     MergeClientReport(part.report(), report);
     has_leader = has_leader || part.leads();
   }
@@ -123,6 +153,7 @@ v1::ClientReport CollectClientReport(Participants& participants, const std::stri
     report.set_user_name(report.session().user_name());
   } else {
     report.set_state("absent");
+    if (participants.has_tenants()) AddNamesakes(participants, report);
     report.set_user_name(report.last_disconnect().user_name());
   }
   if (report.has_connection() && report.has_session()) {
@@ -140,7 +171,9 @@ Outcome ExplainClient(NodeCalls& node, Nodes* nodes, const v1::ExplainClientRequ
   Participants participants(node, nodes, *response.mutable_missing());
   if (Outcome found = participants.Find(); !found.done()) return found;
   *response.mutable_client() = CollectClientReport(participants, request.client_id(), {}, 0);
-  response.set_summary(SummarizeClient(response));
+  response.set_summary(
+      SummarizeClient(response) +
+      DescribeReachedQuotas(node, node.SplitClientId(request.client_id()).tenant, true));
   for (const std::string& name : participants.down()) {
     response.mutable_summary()->append(" Node " + name +
                                        " is down, so its part of the history is missing.");
@@ -166,15 +199,36 @@ Outcome CheckMessageQuery(const NodeCalls& node, v1::ExplainMessageRequest& quer
     return {Outcome::Kind::kInvalid,
             "qos: expected at most " + std::to_string(settings.max_qos) + " (mqtt.max_qos)"};
   }
+  if (!query.has_payload_bytes()) query.set_payload_bytes(1);
   query.set_limit(query.limit() == 0 ? kUsualRecipients : std::min(query.limit(), Page::kRowsMax));
   return {};
 }
 
-Outcome ExplainPublisher(NodeCalls& node, Participants& participants,
+// Turns the topic as the publisher writes it into the one that the broker routes. Returns the
+// publisher's listener.
+MaybeListener MountTopic(NodeCalls& node, Participants& participants,
+                         v1::ExplainMessageRequest& query) {
+  if (query.from().empty()) return std::nullopt;
+  v1::InspectClientRequest request;
+  request.set_client_id(query.from());
+  MaybeListener listener =
+      FindLatestListener(participants.Run("InspectClient", request, &InspectClient));
+  const std::string_view tenant = node.SplitClientId(query.from()).tenant;
+  const auto given = node.SplitTopic(query.topic());
+  const std::string written(given.tenant == tenant ? given.local : query.topic());
+  const std::string mounted = (listener ? listener->mount_point() : "") + written;
+  if (!tenancy::HasPrefix(mounted)) query.set_topic(tenancy::QualifyTopic(tenant, mounted));
+  return listener;
+}
+
+Outcome ExplainPublisher(NodeCalls& node, Participants& participants, const MaybeListener& listener,
                          const v1::ExplainMessageRequest& query, v1::ClientReport& report,
                          std::vector<std::string>& notes) {
   if (!query.from().empty()) {
-    report = CollectClientReport(participants, query.from(), query.topic(), query.qos());
+    // Like QoS 0, the deletion of a retained message needs no room.
+    const bool is_deletion = query.retain() && query.payload_bytes() == 0;
+    report = CollectClientReport(participants, query.from(), query.topic(),
+                                 is_deletion ? 0 : query.qos());
   }
   if (!query.user().empty() && (query.user() != report.user_name() || !report.has_may_publish())) {
     report.set_user_name(query.user());
@@ -188,7 +242,8 @@ Outcome ExplainPublisher(NodeCalls& node, Participants& participants,
                     " is not known, so its rights are those of an anonymous client; name its user "
                     "to check that user's");
   }
-  return JudgeByNames(node, query.tenant(), query.topic(), report, notes);
+  return JudgeByNames(node, query.tenant(), query.topic(), listener ? &*listener : nullptr, report,
+                      notes);
 }
 
 void MatchOnAllNodes(Participants& participants, const v1::ExplainMessageRequest& query,
@@ -218,6 +273,22 @@ void MatchOnAllNodes(Participants& participants, const v1::ExplainMessageRequest
   result.WriteWhole(response);
 }
 
+// A second scan, because a tenant's counts and rows are only those of its own clients.
+std::uint32_t CountOutsideTenant(Participants& participants, v1::ExplainMessageRequest query,
+                                 const v1::ExplainMessageResponse& inside) {
+  query.clear_tenant();
+  query.set_limit(Page::kRowsMax);
+  v1::ExplainMessageResponse all;
+  MatchOnAllNodes(participants, query, all);
+  std::uint32_t count = all.sent() + all.queued();
+  count -= std::min(count, inside.sent() + inside.queued());
+  for (const v1::MatchedGroup& group : all.groups()) {
+    if (group.outcome() != "dropped" && tenancy::SplitSubscription(group.filter()).tenant.empty())
+      ++count;
+  }
+  return count;
+}
+
 // Asking a hook would be sending the message.
 void NoteHooks(std::span<const config::Hook> hooks, const std::string& topic,
                std::vector<std::string>& notes) {
@@ -235,20 +306,35 @@ void NoteHooks(std::span<const config::Hook> hooks, const std::string& topic,
 }
 
 struct ExplainSources {
-  std::span<const config::Hook> hooks;
-  // The calls as users make them.
-  decltype(Call::run) list_bridges;
-  decltype(Call::run) get_bridge;
-  decltype(Call::run) get_sink;
+  const config::Settings& settings;
+  const sink::Sinks& sinks;
+  CallTable calls;  // as users make them
 };
 
-void NoteFailingSinks(const ExplainSources& sources, v1::ExplainMessageResponse& response) {
+void ApplySinkExclusions(const sink::Sinks& sinks, const std::string& topic,
+                         v1::ExplainMessageResponse& response) {
+  sink::Item item;
+  item.message.topic = topic;
+  for (v1::MatchedStream& row : *response.mutable_streams()) {
+    if (row.kind() != "sink" || row.outcome() != "kept") continue;
+    const auto thread = FindSinkThread(sinks, row.name());
+    if (thread == nullptr) continue;
+    const config::Sink& settings = thread->settings();
+    if (!sink::IsExcluded(settings, sink::LocalizeItem(settings, item))) continue;
+    row.set_outcome("skipped");
+    row.set_detail("the sink's exclude matches the topic");
+  }
+}
+
+// Returns sentences for the summary, each with a leading blank.
+std::string NoteFailingSinks(const ExplainSources& sources, v1::ExplainMessageResponse& response) {
+  std::string text;
   for (v1::MatchedStream& row : *response.mutable_streams()) {
     if (row.kind() != "sink" || row.outcome() != "kept") continue;
     v1::SinkName request;
     request.set_name(row.name());
     v1::SinkInfo sink;
-    if (!sources.get_sink(request, sink).done()) continue;
+    if (!sources.calls.FindMethod("GetSink")->run(request, sink).done()) continue;
     for (const v1::SinkPartition& part : sink.partitions()) {
       const std::string& state = part.state();
       if (part.partition() != row.partition() ||
@@ -258,8 +344,14 @@ void NoteFailingSinks(const ExplainSources& sources, v1::ExplainMessageResponse&
       // The error may quote another tenant's data.
       row.set_detail("it waits, because the sink is " + state + "; 'ternctl sink show " +
                      row.name() + "' says why");
+      text.append(" Sink ")
+          .append(row.name())
+          .append(" is ")
+          .append(state)
+          .append(", so it would not be written yet.");
     }
   }
+  return text;
 }
 
 bool SendsTopic(const v1::Bridge& bridge, const std::string& topic) {
@@ -277,7 +369,7 @@ bool SendsTopic(const v1::Bridge& bridge, const std::string& topic) {
 void NoteBridges(const ExplainSources& sources, const std::string& topic,
                  std::vector<std::string>& notes) {
   v1::ListBridgesResponse list;
-  if (!sources.list_bridges(v1::ListBridgesRequest(), list).done()) return;
+  if (!sources.calls.FindMethod("ListBridges")->run(v1::ListBridgesRequest(), list).done()) return;
   for (const v1::Bridge& bridge : list.bridges()) {
     std::uint64_t refused = 0;
     for (const v1::BridgeTraffic::Drop& drop : bridge.outgoing().drops()) {
@@ -287,7 +379,8 @@ void NoteBridges(const ExplainSources& sources, const std::string& topic,
     v1::GetBridgeRequest request;
     request.set_name(bridge.name());
     v1::GetBridgeResponse details;
-    if (!sources.get_bridge(request, details).done() || !SendsTopic(details.bridge(), topic))
+    if (!sources.calls.FindMethod("GetBridge")->run(request, details).done() ||
+        !SendsTopic(details.bridge(), topic))
       continue;
     std::string note =
         "bridge " + bridge.name() + " has a rule for this topic and is " + bridge.state();
@@ -297,16 +390,33 @@ void NoteBridges(const ExplainSources& sources, const std::string& topic,
   }
 }
 
+// Empty, or a sentence with a leading blank.
+std::string DescribePublisherMount(const config::Settings& settings,
+                                   const v1::ExplainMessageRequest& query,
+                                   const MaybeListener& listener) {
+  if (listener) {
+    if (listener->mount_point().empty()) return {};
+    return " The publisher's mount point turns the topic into " + query.topic() + ".";
+  }
+  const auto has_mount = [](const config::Listener& each) { return !each.mount_point.empty(); };
+  if (query.from().empty() || std::ranges::none_of(settings.listeners, has_mount)) return {};
+  return " This assumes that the publisher has no mount point, because its listener is not on "
+         "record.";
+}
+
 Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sources,
                        v1::ExplainMessageRequest query, v1::ExplainMessageResponse& response) {
+  const bool is_qos_given = query.has_qos();
   if (Outcome checked = CheckMessageQuery(node, query); !checked.done()) return checked;
-  response.set_qos(query.qos());
   Participants participants(node, nodes, *response.mutable_missing());
   if (Outcome found = participants.Find(); !found.done()) return found;
+  const MaybeListener listener = MountTopic(node, participants, query);
+  if (listener && !is_qos_given) query.set_qos(std::min(query.qos(), listener->max_qos()));
+  response.set_qos(query.qos());
   std::vector<std::string> notes;
   if (!query.from().empty() || !query.user().empty()) {
     Outcome judged =
-        ExplainPublisher(node, participants, query, *response.mutable_publisher(), notes);
+        ExplainPublisher(node, participants, listener, query, *response.mutable_publisher(), notes);
     if (!judged.done()) return judged;
   }
   if (!query.to().empty()) {
@@ -316,35 +426,32 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sour
   MatchOnAllNodes(participants, query, response);
   ExplainStreams(*GetCatalog(node), query, response);
   const std::string local(node.SplitTopic(query.topic()).local);
-  if (const Outcome writable = node.CheckWritable(query.topic());
-      !writable.done() && !mqtt::IsReservedTopic(local)) {
-    response.set_refusal(writable.sentence());
-  }
-  tenancy::FullTenants full;
-  node.store().shared().ledger.Refresh(full);
-  if (query.qos() > 0 && full.Contains(query.topic())) {
-    response.set_refusal("the tenant has reached max_stored_bytes");
-  }
-  // A named publisher is judged on its own node.
-  if (query.qos() > 0 && query.from().empty() && node.disk_full()) {
-    const std::string owner = node.disk().full() ? "node " + node.name() : "another node";
-    response.set_refusal("the disk of " + owner + " is full, so only QoS 0 is accepted");
-  }
+  ApplySinkExclusions(sources.sinks, query.topic(), response);
+  const std::string refusal =
+      listener && query.qos() > listener->max_qos()
+          ? "its QoS is above the max_qos of the publisher's listener"
+          : FindLimitRefusal(node, query, listener ? listener->mount_point().size() : 0,
+                             sources.calls);
+  if (!refusal.empty()) response.set_refusal(refusal);
   // Hooks see the topic as its publisher wrote it.
   const bool is_from_global =
       !query.from().empty() && node.SplitClientId(query.from()).tenant.empty();
-  NoteHooks(sources.hooks, is_from_global ? query.topic() : local, notes);
+  NoteHooks(sources.settings.hooks, is_from_global ? query.topic() : local, notes);
   if (!query.tenant().empty()) {
     notes.push_back("bridges and global subscribers are not listed; for those, explain " +
                     query.topic() + " without a tenant");
   }
+  std::string remarks = DescribePublisherMount(sources.settings, query, listener);
   // A silent node would delay the answer once more for each bridge and sink.
   if (response.missing().empty()) {
     NoteBridges(sources, query.topic(), notes);
-    NoteFailingSinks(sources, response);
+    remarks += NoteFailingSinks(sources, response);
+    if (!query.tenant().empty() && query.to().empty())
+      response.set_outside_tenant(CountOutsideTenant(participants, query, response));
   }
+  remarks += DescribeReachedQuotas(node, node.SplitTopic(query.topic()).tenant, refusal.empty());
   for (std::string& note : notes) response.add_notes(std::move(note));
-  response.set_summary(SummarizeMessage(response));
+  response.set_summary(SummarizeMessage(response) + remarks);
   return {};
 }
 
@@ -359,12 +466,10 @@ CallTable WithExplainSteps(NodeCalls& node, CallTable table) {
   return table;
 }
 
-void AddExplainCalls(NodeCalls& node, Nodes* nodes, std::span<const config::Hook> hooks,
-                     CallTable& table) {
+void AddExplainCalls(NodeCalls& node, Nodes* nodes, const config::Settings& settings,
+                     const sink::Sinks& sinks, CallTable& table) {
   table.Describe(*v1::ClientReport::descriptor()->file());
-  const ExplainSources sources{hooks, table.FindMethod("ListBridges")->run,
-                               table.FindMethod("GetBridge")->run,
-                               table.FindMethod("GetSink")->run};
+  const ExplainSources sources{settings, sinks, table};
   table.Add<v1::ExplainMessageRequest, v1::ExplainMessageResponse>(
       "ExplainMessage", std::bind_front(&ExplainMessage, std::ref(node), nodes, sources));
   table.Add<v1::ExplainClientRequest, v1::ExplainClientResponse>(

@@ -1,12 +1,11 @@
 // The calls of explain.proto. The queried node asks every node for its part and merges the results.
 #pragma once
 
-#include <span>
-
 #include "broker/admin/api/call_table.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/nodes/nodes.h"
-#include "broker/config/hook_settings.h"
+#include "broker/config/settings.h"
+#include "broker/sink/sinks.h"
 
 namespace tern::admin {
 
@@ -14,7 +13,7 @@ namespace tern::admin {
 [[nodiscard]] CallTable WithExplainSteps(NodeCalls& node, CallTable table);
 
 // `nodes` is null on a standalone node. All arguments outlive the table.
-void AddExplainCalls(NodeCalls& node, Nodes* nodes, std::span<const config::Hook> hooks,
-                     CallTable& table);
+void AddExplainCalls(NodeCalls& node, Nodes* nodes, const config::Settings& settings,
+                     const sink::Sinks& sinks, CallTable& table);
 
 }  // namespace tern::admin

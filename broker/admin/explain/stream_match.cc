@@ -37,7 +37,7 @@ v1::MatchedStream JudgeStream(const streams::Catalog& catalog, const streams::St
 std::string DescribeConsumption(const streams::Queue& queue) {
   if (queue.is_paused) return "it waits until the sink is resumed";
   if (queue.is_sink)
-    return "the sink writes it, unless its definition leaves it out; 'ternctl sink test " +
+    return "the sink writes it, if its payload fits the definition; 'ternctl sink test " +
            queue.name + "' shows how";
   return "it waits for one member; $share/" + queue.name + "/" + queue.filter +
          " joins this queue, and gets no copy as a group; members need QoS 1";

@@ -7,6 +7,7 @@
 
 #include "broker/mqtt/topic.h"
 #include "broker/session/reserved_ids.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::admin {
 namespace {
@@ -27,6 +28,11 @@ std::string DescribeLastEnds(const v1::ClientReport& client) {
   if (client.has_last_disconnect()) {
     const v1::ConnectionEnd& end = client.last_disconnect();
     text += " It last left at " + FormatSeconds(end.time()) + ": " + end.detail() + ".";
+    if (client.state() == "absent" && end.session_expiry_s() != 0 &&
+        end.time().seconds() + end.session_expiry_s() <= TimeUtil::GetCurrentTime().seconds()) {
+      text += " Its session has expired: the expiry interval was " +
+              CountNoun(end.session_expiry_s(), "second") + ".";
+    }
   }
   const v1::ConnectionEnd& refusal = client.last_refusal();
   if (client.has_last_refusal()) {
@@ -34,6 +40,17 @@ std::string DescribeLastEnds(const v1::ClientReport& client) {
     text += refusal.setting().empty() ? "." : " (" + refusal.setting() + ").";
   }
   return text;
+}
+
+// Empty, or a sentence with a leading blank.
+std::string DescribeNamesakes(const v1::ClientReport& client) {
+  std::string places;
+  for (const std::string& tenant : client.found_in()) {
+    places += places.empty() ? "" : ", ";
+    places += tenant == tenancy::kGlobal ? "among the global clients" : "in tenant " + tenant;
+  }
+  return places.empty() ? places
+                        : " A client with this identifier is known " + places + "; ask there.";
 }
 
 std::string DescribeAbsence(bool is_partial) {
@@ -50,7 +67,8 @@ std::string DescribeLoginDoubt(const v1::ClientReport& publisher) {
            " was refused when it last tried to connect: " + refusal.detail() + ". ";
   }
   if (publisher.has_session() || publisher.has_last_disconnect()) return {};
-  return "No client " + publisher.client_id() + " is known. ";
+  return "No client " + publisher.client_id() + " is known" +
+         (publisher.found_in().empty() ? "." : " here.") + DescribeNamesakes(publisher) + " ";
 }
 
 std::string DescribeNearestMiss(const v1::ExplainMessageResponse& response) {
@@ -63,6 +81,10 @@ std::string DescribeNearestMiss(const v1::ExplainMessageResponse& response) {
 std::string DescribeUnmatchedSubscriber(const v1::ExplainMessageResponse& response) {
   const v1::ClientReport& client = response.subscriber();
   std::string text = client.client_id() + " would not get it: ";
+  if (!client.found_in().empty()) {
+    return client.client_id() + " has no connection or session here." + DescribeLastEnds(client) +
+           DescribeNamesakes(client);
+  }
   if (client.state() == "absent") {
     const bool is_partial = !response.missing().empty();
     return (is_partial ? client.client_id() + " " : text + "it ") + DescribeAbsence(is_partial) +
@@ -71,6 +93,8 @@ std::string DescribeUnmatchedSubscriber(const v1::ExplainMessageResponse& respon
   text += response.near_misses().empty()
               ? "it has no subscription."
               : "none of its subscriptions matches." + DescribeNearestMiss(response);
+  if (!client.mount_point().empty())
+    text += " It sees only topics under its mount point " + client.mount_point() + ".";
   if (const auto& refusal = client.last_refusal();
       refusal.detail().starts_with("subscription to ")) {
     text += " At " + FormatSeconds(refusal.time()) + " it was refused a " + refusal.detail() + ".";
@@ -118,6 +142,9 @@ std::string DescribeAllSubscribers(const v1::ExplainMessageResponse& response) {
     parts.push_back((response.more_groups() ? "offered to more than " : "offered to ") +
                     CountNoun(static_cast<std::uint64_t>(response.groups_size()), "shared group"));
   }
+  if (response.outside_tenant() != 0)
+    parts.push_back("passed to " + CountNoun(response.outside_tenant(), "subscriber") +
+                    " outside the tenant");
   for (const std::string_view kind : {"stream", "queue", "sink"}) {
     const auto count = std::count_if(
         response.streams().begin(), response.streams().end(),
@@ -181,6 +208,7 @@ std::string SummarizeClient(const v1::ExplainClientResponse& response) {
   if (!client.client_id().starts_with(session::kBridgeSessionPrefix)) {
     text += ends.empty() ? " No disconnect or refusal is on record." : ends;
   }
+  text += DescribeNamesakes(client);
   if (!client.drops().empty()) {
     const v1::DroppedMessages& last = client.drops(0);
     text += last.direction() == "to_client" ? " A message for it" : " A message from it";

@@ -24,6 +24,12 @@ constexpr std::size_t kMatchStepsPerTurn = 400;
 // Of slow durable clients, per node. Further ones are reported as if they kept up.
 constexpr int kSlowConnectionsMax = 1000;
 
+// Under the mount point site/, the filter # matches site and site/, which have no local name.
+bool IsMountPointItself(const session::Client& client, std::string_view topic) {
+  const session::Mount* const mount = client.mount();
+  return mount != nullptr && !mount->Contains(topic) && mount->Contains(std::string(topic) + "/x");
+}
+
 class ConnectedSubscriber final : public MatchedSubscriber {
  public:
   ConnectedSubscriber(const session::Client& client, const auth::Gate& gate, std::string_view topic)
@@ -83,7 +89,7 @@ class ConnectionMatch {
     if (!view) return 0;
     if (view->durable) ReportDurable(client, gate);
     session::EphemeralSubscriptions* const subscriptions = client.subscriptions();
-    if (subscriptions == nullptr) return 0;
+    if (subscriptions == nullptr || IsMountPointItself(client, query.topic())) return 0;
     for (std::uint32_t place = 0; place < subscriptions->places(); ++place) {
       if (const auto each = subscriptions->At(place)) {
         result_.AddSubscription(view->client_id, each->text, each->subscriber.qos(),
@@ -98,10 +104,15 @@ class ConnectionMatch {
 
   void ReportDurable(const session::Client& client, const auth::Gate& gate) {
     const bool drops_qos0 = client.ForecastDelivery(mqtt::QoS::k0) == Forecast::kSlowSubscriber;
-    if (!client.is_own_bridge() && (!drops_qos0 || durable_.size() >= kSlowConnectionsMax)) return;
+    const bool is_hidden = IsMountPointItself(client, result_.query().topic());
+    if (!client.is_own_bridge() &&
+        ((!drops_qos0 && !is_hidden) || durable_.size() >= kSlowConnectionsMax))
+      return;
     v1::ConnectionFacts& facts = *durable_.Add();
     facts.set_client_id(std::string(client.client_id()));
     facts.set_drops_qos0(drops_qos0);
+    if (is_hidden)
+      facts.mutable_may_read()->set_detail("denied: the topic is outside its mount point");
     if (!client.is_own_bridge()) return;
     WriteAccessDecision(auth::ExplainAccess(gate, *client.GetIdentity(), auth::Action::kReceive,
                                             result_.query().topic()),
@@ -130,7 +141,7 @@ class StoredSubscriber final : public MatchedSubscriber {
   [[nodiscard]] Facts GetFacts() const override { return {record_.user_name, is_served(), true}; }
 
   [[nodiscard]] bool MayRead() const override {
-    if (record_.bridge != nullptr) {
+    if (record_.bridge != nullptr || sources_.connection.has_may_read()) {
       return !sources_.connection.has_may_read() || sources_.connection.may_read().allowed();
     }
     if (!sources_.gate.restricted() && !sources_.gate.has_tenants() && record_.identity == nullptr)
@@ -147,7 +158,7 @@ class StoredSubscriber final : public MatchedSubscriber {
   }
 
   void ExplainReadAccess(v1::Recipient& row) const override {
-    if (record_.bridge == nullptr) {
+    if (record_.bridge == nullptr && !sources_.connection.has_may_read()) {
       const auto identity = GetSessionIdentity(sources_.gate, record_);
       if (identity == nullptr) return;
       WriteAccessDecision(

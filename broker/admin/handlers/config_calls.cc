@@ -102,6 +102,7 @@ Outcome Reload(ConfigSource& configuration, const IsDefined& is_defined,
     if (!entry.is_refused) answer.add_waiting(entry.ToText());
   }
   for (const std::string& problem : reloaded->problems) answer.add_problems(problem);
+  for (const std::string& warning : reloaded->warnings) answer.add_warnings(warning);
   if (reloaded->problems.empty()) return {};
   return {Outcome::Kind::kDone, reloaded->problems.front()};
 }

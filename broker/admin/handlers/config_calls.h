@@ -21,6 +21,7 @@ class ConfigSource {
     std::vector<config::Change> changes;
     std::vector<std::string> problems;  // everything that was refused
     std::vector<config::UnappliedEntry> unapplied = {};
+    std::vector<std::string> warnings = {};
   };
 
   virtual ~ConfigSource() = default;

@@ -11,6 +11,7 @@
 
 #include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/bridge_queues.h"
+#include "broker/admin/calls/quota_state.h"
 #include "broker/admin/sinks/sink_info.h"
 #include "broker/admin/sinks/sink_report.h"
 #include "broker/admin/streams/stream_status.h"
@@ -97,6 +98,19 @@ void ReadSessionCounters(NodeCalls& calls, v1::NodeReport& report) {
   }
 }
 
+void ReadReachedQuotas(NodeCalls& calls, NodeFacts& facts) {
+  calls.GetAccounts()->tenants.VisitAfter({}, [&](const tenancy::Tenant& tenant) {
+    if (tenant.quotas == tenancy::Quotas()) return true;
+    const QuotaState state(calls.store().shared().ledger, tenant);
+    if (state.is_reached[tenancy::kStoredBytes])
+      facts.full_tenants[tenant.name] = state.DescribeStorage();
+    std::string others = state.DescribeOtherQuotas();
+    if (!others.empty() && tenant.state == tenancy::State::kEnabled)
+      facts.tenants_at_quota[tenant.name] = std::move(others);
+    return true;
+  });
+}
+
 std::vector<v1::OverviewNode> ListDirectoryNodes(const life::Member& member) {
   std::vector<v1::OverviewNode> rows;
   for (const auto& [id, node] : member.directory().nodes().all()) {
@@ -179,9 +193,7 @@ v1::NodeFindings NodeReporter::FindProblems(
   facts.bridge_queues = std::move(bridge_queues);
   facts.full_queues = std::move(full.client_ids);
   facts.has_more_full_queues = full.has_more;
-  tenancy::FullTenants full_tenants;
-  sources_.calls.store().shared().ledger.Refresh(full_tenants);
-  for (const std::string& tenant : full_tenants.List()) facts.full_tenants.push_back(tenant);
+  ReadReachedQuotas(sources_.calls, facts);
   // From before the counters are read, so that they never seem to shrink and grow again.
   const std::scoped_lock lock(counters_->mutex);
   read_services_(facts);

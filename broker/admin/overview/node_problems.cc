@@ -150,16 +150,32 @@ void CheckQueues(const NodeFacts& facts, v1::NodeFindings& findings) {
     *findings.add_items() = MakeProblem(problem::kQueueFull, client_id,
                                         "the client's queue is full, so its messages are dropped");
   }
-  constexpr std::size_t kTenantsMax = 20;
-  for (std::size_t i = 0; i < facts.full_tenants.size() && i < kTenantsMax; ++i) {
-    *findings.add_items() = MakeProblem(
-        problem::kTenantFull, facts.full_tenants[i],
-        "the tenant has reached max_stored_bytes, so its QoS 1 and 2 publishes are rejected");
-  }
   if (facts.has_more_full_queues) {
     *findings.add_items() = MakeProblem(
         problem::kMoreQueuesFull, facts.node,
         "node " + facts.node + " has more full queues than are listed; sort clients by drops");
+  }
+}
+
+void CheckTenants(const NodeFacts& facts, v1::NodeFindings& findings) {
+  constexpr std::size_t kTenantsMax = 20;
+  const auto add = [&findings](const ProblemKind& kind, const auto& tenants, const char* effect) {
+    std::size_t count = 0;
+    for (const auto& [tenant, quotas] : tenants) {
+      if (++count > kTenantsMax) break;
+      std::string text = "the tenant has reached " + quotas + effect;
+      if (count == kTenantsMax && tenants.size() > count)
+        text += "; 'ternctl tenant list' shows further tenants at a quota";
+      *findings.add_items() = MakeProblem(kind, tenant, std::move(text));
+    }
+  };
+  add(problem::kTenantFull, facts.full_tenants, ", so its QoS 1 and 2 publishes are rejected");
+  add(problem::kTenantAtQuota, facts.tenants_at_quota, "");
+  for (const auto& [listener, tenant] : facts.unknown_tenants) {
+    *findings.add_items() = MakeProblem(
+        problem::kTenantUnknown, listener,
+        "the listener rejects every client, because its tenant " + tenant + " does not exist",
+        facts.node);
   }
 }
 
@@ -220,6 +236,7 @@ v1::NodeFindings FindNodeProblems(const NodeFacts& facts) {
   CheckHooks(facts, findings);
   CheckBridges(facts, findings);
   CheckQueues(facts, findings);
+  CheckTenants(facts, findings);
   for (const auto& [name, reason] : facts.unapplied_definitions) {
     const std::string text = "the definition of " + name + " in the configuration of node " +
                              facts.node + " is not in effect";

@@ -60,7 +60,10 @@ struct NodeFacts {
   std::map<std::string, std::uint64_t> drops;  // by reason
   std::string catch_up;  // its progress; empty once the replicas have caught up
   std::uint64_t discarded_snapshots = 0;
-  std::vector<std::string> full_tenants;
+  // What each has reached, in words: max_stored_bytes, and the other quotas.
+  std::map<std::string, std::string> full_tenants;
+  std::map<std::string, std::string> tenants_at_quota;
+  std::map<std::string, std::string> unknown_tenants;  // by listener
   bool has_refused_files = false;
 };
 

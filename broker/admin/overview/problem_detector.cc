@@ -18,6 +18,7 @@ void AddNodeFindings(const v1::NodeFindings& findings, ProblemCheck& check) {
         item.kind() == problem::kConsumerWithoutMembers.name ||
         item.kind() == problem::kDefinitionNotApplied.name ||
         item.kind() == problem::kSinkRetrying.name || item.kind() == problem::kSinkBlocked.name ||
+        item.kind() == problem::kTenantUnknown.name ||
         item.kind() == problem::kTlsFilesInvalid.name;
     std::int64_t grace_s = may_be_transient ? ProblemDetector::kTransientSeconds : 0;
     if (item.kind() == problem::kBridgeDiffers.name) grace_s = ProblemDetector::kRolloutSeconds;

@@ -50,6 +50,8 @@ inline constexpr ProblemKind
     kBridgeQueueFull{"bridge_queue_full", kCritical, "bridge", "#ternmqbridgequeuenearlyfull"},
     kBridgeQueueOld{"bridge_queue_old", kWarning, "bridge", "#ternmqbridgequeueold"},
     kTenantFull{"tenant_full", kWarning, "tenant", "#ternmqtenantquotareached"},
+    kTenantAtQuota{"tenant_at_quota", kWarning, "tenant", "#ternmqtenantquotareached"},
+    kTenantUnknown{"tenant_unknown", kWarning, "listener", "#a-listener-has-an-unknown-tenant"},
     kStreamFull{"stream_full", kCritical, "stream", "#ternmqstreamfull"},
     kDefinitionNotApplied{"definition_not_applied", kWarning, "stream", "#a-definition-is-not-in-effect"},
     kConsumerBlocked{"consumer_blocked", kWarning, "queue", "#ternmqconsumerblocked"},

@@ -57,6 +57,7 @@ const menu = [...document.querySelectorAll('header nav a')].map((link) => [link,
 let login = new AbortController() // ends at logout
 let view = new AbortController() // ends when the view is left
 let cluster
+let chosenTenant = '' // outlasts the sections for the whole cluster
 
 function showNotFound () {
   return [pageHeader('Page not found'),
@@ -79,12 +80,13 @@ function showView () {
   const route = parseRoute(location.hash)
   const tenant = route.section === 'tenants' ? route.name : takesTenant(route.section) && route.query.tenant
   selectTenant(tenant || '')
+  if (tenant || takesTenant(route.section)) chosenTenant = getTenant()
   showTenantSelector(route.section, view.signal)
   main.replaceChildren(...findView(route, tenant)({ ...route, cluster, signal: view.signal }).filter(Boolean))
   document.title = `${main.querySelector('h1').textContent} · TernMQ`
   for (const [link, section] of menu) {
     link.hidden = !canOpen(section)
-    link.href = linkTo(section) ?? '#/'
+    link.href = linkTo(section, takesTenant(section) ? { tenant: getTenant() || chosenTenant } : {}) ?? '#/'
     const current = [section, ...link.dataset.also?.split(' ') ?? []].includes(route.section)
     link.ariaCurrent = current ? 'page' : null
   }
@@ -99,6 +101,7 @@ function showLogin (error = '', viaProxy = false) {
   login.abort()
   view.abort()
   setToken('')
+  chosenTenant = ''
   closeDialogs()
   main.replaceChildren()
   document.title = 'TernMQ'

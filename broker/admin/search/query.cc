@@ -33,6 +33,7 @@ Outcome ParseSearchQuery(const ternmq::admin::v1::SearchClientsRequest& request,
                          SearchQuery& query) {
   constexpr auto kInvalid = Outcome::Kind::kInvalid;
   query.prefix = tenancy::QualifyName(request.tenant(), request.prefix());
+  if (request.any_tenant() && request.tenant().empty()) query.local_prefix.swap(query.prefix);
   query.user = request.user();
   query.node = request.node();
   if (!request.address().empty()) {

@@ -8,6 +8,7 @@
 
 #include "broker/admin/api/outcome.h"
 #include "broker/net/network.h"
+#include "broker/tenancy/names.h"
 
 namespace ternmq::admin::v1 {
 class SearchClientsRequest;
@@ -29,6 +30,7 @@ struct SortKey {
 
 struct SearchQuery {
   std::string prefix;
+  std::string local_prefix;  // of the identifier, with or without its tenant
   std::string user;
   std::optional<net::Network> network;
   std::string node;
@@ -43,7 +45,10 @@ struct SearchQuery {
   std::optional<std::string> after_client_id;
 
   [[nodiscard]] bool MatchesNames(std::string_view client_id, std::string_view user_name) const {
-    return client_id.starts_with(prefix) && (user.empty() || user == user_name);
+    return client_id.starts_with(prefix) &&
+           (client_id.starts_with(local_prefix) ||
+            tenancy::SplitName(client_id).local.starts_with(local_prefix)) &&
+           (user.empty() || user == user_name);
   }
   [[nodiscard]] std::uint64_t GetRank(std::uint64_t queued, std::uint64_t dropped) const {
     if (order == SortOrder::kClientId) return 0;

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/admin/streams/stream_info.h"
 #include "broker/admin/streams/stream_status.h"
 #include "broker/mqtt/topic.h"
 #include "broker/streams/subscription.h"
@@ -103,12 +104,7 @@ Outcome PlanDeadLetterWork(NodeCalls& node, const std::shared_ptr<const streams:
     return {Outcome::Kind::kConflict,
             "selecting dead letters needs data format 13; finish the upgrade of all nodes first"};
   }
-  // For TENANT:NAME the filter may be local, as it is with the field `tenant`.
-  const std::string filter =
-      !selection.has_filter() || tenancy::HasPrefix(selection.filter()) ||
-              !selection.tenant().empty()
-          ? selection.filter()
-          : tenancy::QualifyTopic(tenancy::SplitStream(queue.name).tenant, selection.filter());
+  const std::string filter = QualifyStreamFilter(queue.name, selection.filter());
   for (std::uint32_t partition = 0; partition < dead.partitions; ++partition) {
     const streams::PartitionStatus* const part = status.Find(dead, partition);
     if (part == nullptr) return TooSlow();

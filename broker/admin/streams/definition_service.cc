@@ -38,8 +38,8 @@ bool HasQueueStarted(const StreamStatus& status, const streams::Queue& queue) {
 }  // namespace
 
 DefinitionService::DefinitionService(NodeCalls& node, AccountService& accounts,
-                                     std::function<std::uint64_t()> read_disk_bytes)
-    : node_(node), accounts_(accounts), read_disk_bytes_(std::move(read_disk_bytes)) {
+                                     std::function<config::NodeCapacity()> read_capacity)
+    : node_(node), accounts_(accounts), read_capacity_(std::move(read_capacity)) {
   accounts.replica().WatchDefinitions([&store = node.store()](const streams::Definitions& next) {
     store.shared().catalog_source.Publish(next);
     store.Wake();
@@ -70,7 +70,25 @@ std::shared_ptr<const streams::Catalog> DefinitionService::ReadCatalog() const {
 }
 
 std::string DefinitionService::ExplainDiskExcess() const {
-  return streams::ExplainDiskExcess(ReadCatalog()->definitions(), read_disk_bytes_(), node_.name());
+  return streams::ExplainDiskExcess(ReadCatalog()->definitions(), read_capacity_().disk_bytes,
+                                    node_.name());
+}
+
+std::vector<config::NodeCapacity> DefinitionService::ReadCapacities() const {
+  if (nodes_ == nullptr) return {read_capacity_()};
+  const auto members = nodes_->All();
+  if (!members) return {config::NodeCapacity()};
+  std::vector<Nodes::Errand<v1::DefinitionStatusRequest, v1::DefinitionStatus>> calls;
+  for (const Nodes::Place& node : *members) {
+    if (node.up) calls.push_back({node.name, {}});
+  }
+  nodes_->Run("GetDefinitionStatus", calls, std::chrono::seconds(2));
+  std::vector<config::NodeCapacity> capacities(members->size());
+  std::ranges::transform(calls, capacities.begin(), [](const auto& call) {
+    return config::NodeCapacity{call.answer.disk_bytes(), call.answer.memory_bytes(),
+                                call.answer.max_connections()};
+  });
+  return capacities;
 }
 
 Outcome DefinitionService::Change(const Edit& edit, std::chrono::seconds patience,
@@ -195,7 +213,10 @@ Outcome DefinitionService::AwaitQueueStarts(streams::Id after_id, streams::Id la
 
 Outcome DefinitionService::ReadNodeStatus(v1::DefinitionStatus& status) const {
   status.set_revision(ReadCatalog()->definitions().revision);
-  status.set_disk_bytes(std::max<std::uint64_t>(read_disk_bytes_(), 1));  // 0 would mean unknown.
+  const config::NodeCapacity capacity = read_capacity_();
+  status.set_memory_bytes(capacity.memory_bytes);
+  status.set_max_connections(capacity.connections);
+  status.set_disk_bytes(std::max<std::uint64_t>(capacity.disk_bytes, 1));  // 0 would mean unknown.
   const std::lock_guard lock(mutex_);
   status.mutable_file_entries()->insert(file_entries_.begin(), file_entries_.end());
   return {};

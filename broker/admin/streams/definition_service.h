@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/admin/api/call_table.h"
+#include "broker/config/tenant_warnings.h"
 #include "broker/streams/definitions/editor.h"
 
 namespace ternmq::admin::v1 {
@@ -39,9 +40,8 @@ class DefinitionService {
     std::vector<std::string> warnings;
   };
 
-  // `read_disk_bytes` returns the size of this node's disk without journal and reserve.
   DefinitionService(NodeCalls& node, AccountService& accounts,
-                    std::function<std::uint64_t()> read_disk_bytes);
+                    std::function<config::NodeCapacity()> read_capacity);
 
   // Returns `table` with the calls that other nodes make.
   [[nodiscard]] CallTable WithNodeCalls(CallTable table);
@@ -52,6 +52,9 @@ class DefinitionService {
   [[nodiscard]] std::shared_ptr<const streams::Catalog> ReadCatalog() const;
   // Empty if the size limits of all streams fit this node's disk.
   [[nodiscard]] std::string ExplainDiskExcess() const;
+
+  // Of all members; unknown for those that do not answer.
+  [[nodiscard]] std::vector<config::NodeCapacity> ReadCapacities() const;
 
   // Commits what `edit` makes of the definitions. Returns when that is in force on every live node,
   // and each new queue has started. For up to `patience`, it starts over if a node does not answer
@@ -74,7 +77,7 @@ class DefinitionService {
 
   NodeCalls& node_;
   AccountService& accounts_;
-  const std::function<std::uint64_t()> read_disk_bytes_;
+  const std::function<config::NodeCapacity()> read_capacity_;
   Nodes* nodes_ = nullptr;
   CallTable user_calls_;
   mutable std::mutex mutex_;  // of the next

@@ -7,6 +7,7 @@
 
 #include "broker/admin/calls/page.h"
 #include "broker/admin/calls/stored_message.h"
+#include "broker/admin/streams/stream_info.h"
 #include "broker/admin/streams/stream_status.h"
 #include "broker/auth/publisher.h"
 #include "broker/mqtt/topic.h"
@@ -186,7 +187,9 @@ Outcome ReadMergedPage(NodeCalls& node, const std::shared_ptr<const streams::Cat
   const bool is_past_end = session::ReadWallTimeUs() - kLateRecordUs >= cursor.to_us;
   const std::uint32_t limit =
       request.limit() == 0 ? Page::kRowsUsual : std::min(request.limit(), Page::kRowsMax);
-  streams::call::Read read{.key = {}, .filter = request.filter(), .records_max = limit};
+  streams::call::Read read{.key = {},
+                           .filter = QualifyStreamFilter(stream.name, request.filter()),
+                           .records_max = limit};
   read.bytes_max = std::clamp<std::uint32_t>(std::uint32_t{kExportBytes} / stream.partitions, 4096,
                                              read.bytes_max);
 

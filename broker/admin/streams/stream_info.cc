@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/config/field.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::admin {
 namespace {
@@ -233,6 +234,11 @@ google::protobuf::Timestamp ShowRecordTime(std::uint64_t time_us) {
   constexpr std::uint64_t kTimeMaxUs = std::uint64_t{TimeUtil::kTimestampMaxSeconds} * 1'000'000;
   return TimeUtil::MicrosecondsToTimestamp(
       static_cast<std::int64_t>(std::min(time_us, kTimeMaxUs)));
+}
+
+std::string QualifyStreamFilter(std::string_view stream, const std::string& filter) {
+  if (filter.empty() || tenancy::HasPrefix(filter)) return filter;
+  return tenancy::QualifyTopic(tenancy::SplitStream(stream).tenant, filter);
 }
 
 }  // namespace tern::admin

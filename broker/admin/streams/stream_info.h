@@ -48,4 +48,7 @@ struct StreamStatus {
 
 [[nodiscard]] google::protobuf::Timestamp ShowRecordTime(std::uint64_t time_us);
 
+// For TENANT:NAME a filter may be local, as it is with the field `tenant`.
+[[nodiscard]] std::string QualifyStreamFilter(std::string_view stream, const std::string& filter);
+
 }  // namespace tern::admin

@@ -58,6 +58,7 @@ Outcome ReadTenantPage(const TenantService& service, const v1::ListTenantsReques
   const auto get_name = [&only = request.tenant()](const tenancy::Tenant& tenant) {
     return only.empty() || only == tenant.name ? tenant.name : std::string_view();
   };
+  page.set_first_tenant_warning(service.ExplainFirstTenantLockout());
   return ReadTablePage(service.GetAccounts()->tenants, request, *page.mutable_next(), get_name,
                        [&page](const tenancy::Tenant& tenant, std::string_view) {
                          WriteTenant(tenant, *page.add_tenants());
@@ -68,7 +69,9 @@ Outcome ReadTenantPage(const TenantService& service, const v1::ListTenantsReques
 Outcome ChangeTenants(TenantService& service, std::vector<accounts::Edit> edits,
                       v1::TenantRevision& response) {
   std::uint64_t revision = 0;
-  Outcome outcome = service.Change(std::move(edits), &revision);
+  std::vector<std::string> warnings;
+  Outcome outcome = service.ChangeAndWarn(std::move(edits), warnings, &revision);
+  for (std::string& warning : warnings) response.add_warnings(std::move(warning));
   response.set_revision(revision);
   return outcome;
 }

@@ -12,6 +12,7 @@
 #include "broker/admin/tenants/prefix_check.h"
 #include "broker/admin/tenants/session_purge.h"
 #include "storage/base/fields.h"
+#include "storage/base/log.h"
 #include "ternmq/admin/v1/tenants.pb.h"
 
 namespace tern::admin {
@@ -51,6 +52,7 @@ Outcome TenantService::Change(std::vector<accounts::Edit> edits, std::uint64_t* 
   for (accounts::Edit& edit : edits) {
     if (Outcome outcome = AddEdit(std::move(edit), change); !outcome.done()) return outcome;
   }
+  const std::string lockout = ExplainFirstTenantLockout();
   if (Outcome outcome = CheckFirstTenant(); !outcome.done()) return outcome;
   v1::TenantEntry request;
   request.set_entry(std::string(AsText(accounts::EncodeChange(change))));
@@ -59,8 +61,44 @@ Outcome TenantService::Change(std::vector<accounts::Edit> edits, std::uint64_t* 
                                       : cluster_change::CommitOnLeader(*nodes_, "CommitTenants",
                                                                        request, response);
   if (!outcome.done()) return outcome;
+  if (!lockout.empty()) log::Warn(lockout);
   if (revision != nullptr) *revision = response.revision();
   return AwaitEnforced(response.revision());
+}
+
+Outcome TenantService::ChangeAndWarn(std::vector<accounts::Edit> edits,
+                                     std::vector<std::string>& warnings, std::uint64_t* revision) {
+  std::string lockout = ExplainFirstTenantLockout();
+  if (Outcome outcome = Change(std::move(edits), revision); !outcome.done()) return outcome;
+  warnings = ListOvercommitments();
+  for (const std::string& warning : warnings) log::Warn(warning);
+  if (!lockout.empty()) warnings.push_back(std::move(lockout));
+  return {};
+}
+
+std::vector<std::string> TenantService::ListOvercommitments() const {
+  const auto all = GetAccounts();
+  std::vector<tenancy::Quotas> quotas;
+  all->tenants.VisitAfter({}, [&quotas](const tenancy::Tenant& tenant) {
+    if (tenant.state != tenancy::State::kDeleting && tenant.quotas != tenancy::Quotas())
+      quotas.push_back(tenant.quotas);
+    return true;
+  });
+  if (quotas.empty()) return {};
+  const auto catalog = definitions_.ReadCatalog();
+  std::uint64_t other_stream_bytes = 0;
+  for (const auto& [id, stream] : catalog->definitions().streams) {
+    const tenancy::Tenant* const owner =
+        all->tenants.Find(tenancy::SplitStream(stream.name).tenant);
+    if (owner == nullptr || owner->quotas.max_stored_bytes == 0)
+      other_stream_bytes += stream.retention.max_bytes;
+  }
+  return config::ListOvercommitments(settings_, quotas, other_stream_bytes,
+                                     definitions_.ReadCapacities());
+}
+
+std::string TenantService::ExplainFirstTenantLockout() const {
+  return GetAccounts()->reserves_tenant_prefix ? "" : config::ExplainFirstTenantLockout(settings_);
 }
 
 Outcome TenantService::AwaitEnforced(std::uint64_t revision) const {

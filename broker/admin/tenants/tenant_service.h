@@ -6,10 +6,12 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <vector>
 
 #include "broker/accounts/change.h"
 #include "broker/admin/api/call_table.h"
+#include "broker/config/settings.h"
 
 namespace ternmq::admin::v1 {
 class TenantEntry;
@@ -26,8 +28,9 @@ class Nodes;
 
 class TenantService {
  public:
-  TenantService(NodeCalls& node, AccountService& accounts, DefinitionService& definitions)
-      : node_(node), accounts_(accounts), definitions_(definitions) {}
+  TenantService(NodeCalls& node, AccountService& accounts, DefinitionService& definitions,
+                const config::Settings& settings)
+      : node_(node), accounts_(accounts), definitions_(definitions), settings_(settings) {}
 
   // Returns `table` with the calls that other nodes make.
   [[nodiscard]] CallTable WithNodeCalls(CallTable table);
@@ -40,6 +43,12 @@ class TenantService {
 
   // Validates and commits the edits. Returns when they are in force on every node that is up.
   Outcome Change(std::vector<accounts::Edit> edits, std::uint64_t* revision = nullptr);
+  // The same, and logs and returns what the operator should know of the result.
+  Outcome ChangeAndWarn(std::vector<accounts::Edit> edits, std::vector<std::string>& warnings,
+                        std::uint64_t* revision = nullptr);
+  // See config/tenant_warnings.h.
+  [[nodiscard]] std::vector<std::string> ListOvercommitments() const;
+  [[nodiscard]] std::string ExplainFirstTenantLockout() const;
   Outcome AwaitEnforced(std::uint64_t revision) const;
 
   // Runs a call of the service NodeTenants on the leader of the cursor's shard, and advances
@@ -63,6 +72,7 @@ class TenantService {
   NodeCalls& node_;
   AccountService& accounts_;
   DefinitionService& definitions_;
+  const config::Settings& settings_;
   Nodes* nodes_ = nullptr;
   CallTable calls_;
   mutable std::mutex mutex_;  // of the next

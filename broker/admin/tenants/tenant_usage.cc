@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "broker/admin/calls/quota_state.h"
 #include "broker/tenancy/names.h"
 #include "ternmq/admin/v1/tenants.pb.h"
 
@@ -13,9 +14,22 @@ namespace {
 namespace v1 = ternmq::admin::v1;
 namespace figure = tenancy::figure;
 
-void WriteTenantUsage(const tenancy::Ledger& ledger, v1::Tenant& tenant) {
-  const tenancy::Usage usage = ledger.Read(tenant.name());
+void WriteTenantUsage(NodeCalls& node, v1::Tenant& tenant) {
   v1::TenantUsage& out = *tenant.mutable_usage();
+  const auto accounts = node.GetAccounts();
+  const tenancy::Tenant* const row = accounts->tenants.Find(tenant.name());
+  if (row == nullptr) return;
+  const QuotaState state(node.store().shared().ledger, *row);
+  const tenancy::Usage& usage = state.usage;
+  for (std::size_t quota = 0; quota < state.is_reached.size(); ++quota) {
+    if (state.is_reached[quota]) out.add_reached(std::string(tenancy::kQuotaKeys[quota]));
+  }
+  for (std::size_t kind = 0; kind < tenancy::kStoredKinds.size(); ++kind) {
+    const auto* const field =
+        v1::TenantStorage::descriptor()->FindFieldByName(std::string(tenancy::kStoredKinds[kind]));
+    v1::TenantStorage::GetReflection()->SetUInt64(out.mutable_stored_by_kind(), field,
+                                                  usage.stored_by_kind[kind]);
+  }
   out.set_connections(usage.connections);
   out.set_sessions(usage.sessions);
   out.set_subscriptions(usage.subscriptions);
@@ -40,14 +54,14 @@ void WriteTenantUsage(const tenancy::Ledger& ledger, v1::Tenant& tenant) {
 // Builds the Prometheus text. Names of tenants and streams need no escaping.
 class TenantExposition {
  public:
-  void AddTenant(const tenancy::Tenant& tenant, const tenancy::Usage& usage) {
+  void AddTenant(const tenancy::Tenant& tenant, const QuotaState& state) {
+    const auto& [usage, limits, used, is_reached] = state;
     const std::string label = "tenant=\"" + tenant.name + '"';
     const tenancy::Figures& totals = usage.totals;
     Add("connections", "Connected clients.", label, usage.connections);
     Add("sessions", "Durable sessions.", label, usage.sessions);
     Add("subscriptions", "Subscriptions of clients and sessions.", label, usage.subscriptions);
-    Add("stored_bytes", "Session queues, retained messages and the limits of streams.", label,
-        usage.stored_bytes);
+    Add("stored_bytes", "What counts towards max_stored_bytes.", label, usage.stored_bytes);
     Add("messages_received_total", "PUBLISH packets from clients.", label,
         totals[figure::kReceived]);
     Add("received_bytes_total", "Size of the PUBLISH packets from clients.", label,
@@ -58,16 +72,6 @@ class TenantExposition {
     Add("messages_dropped_total", "Messages from or to clients that were rejected or dropped.",
         label, totals[figure::kDropped]);
 
-    const tenancy::Quotas& quotas = tenant.quotas;
-    const std::array limits{quotas.max_connections,    quotas.max_sessions,
-                            quotas.max_subscriptions,  quotas.publish_rate,
-                            quotas.publish_bytes_rate, quotas.max_stored_bytes};
-    const std::array used{usage.connections,
-                          usage.sessions,
-                          usage.subscriptions,
-                          totals[figure::kPerSecond],
-                          totals[figure::kPerSecond + 1],
-                          usage.stored_bytes};
     for (std::size_t quota = 0; quota < limits.size(); ++quota) {
       if (limits[quota] == 0) continue;
       const std::string labels =
@@ -110,10 +114,11 @@ class TenantExposition {
 };
 
 void WriteTenantMetrics(NodeCalls& node, const std::string& only, std::string& text) {
-  const tenancy::Ledger& ledger = node.store().shared().ledger;
+  tenancy::Ledger& ledger = node.store().shared().ledger;
   TenantExposition exposition;
   node.GetAccounts()->tenants.VisitAfter({}, [&](const tenancy::Tenant& tenant) {
-    if (only.empty() || tenant.name == only) exposition.AddTenant(tenant, ledger.Read(tenant.name));
+    if (only.empty() || tenant.name == only)
+      exposition.AddTenant(tenant, QuotaState(ledger, tenant));
     return true;
   });
   const auto catalog = node.store().shared().catalog_source.Get();
@@ -129,19 +134,18 @@ void WriteTenantMetrics(NodeCalls& node, const std::string& only, std::string& t
 }  // namespace
 
 void AddTenantUsageCalls(NodeCalls& node, CallTable& table) {
-  const tenancy::Ledger& ledger = node.store().shared().ledger;
   table.Add<v1::TenantName, v1::Tenant>(
       "GetTenant",
-      [&ledger, get = table.FindMethod("GetTenant")->run](const auto& request, auto& response) {
+      [&node, get = table.FindMethod("GetTenant")->run](const auto& request, auto& response) {
         Outcome outcome = get(request, response);
-        WriteTenantUsage(ledger, response);
+        WriteTenantUsage(node, response);
         return outcome;
       });
   table.Add<v1::ListTenantsRequest, v1::ListTenantsResponse>(
       "ListTenants",
-      [&ledger, list = table.FindMethod("ListTenants")->run](const auto& request, auto& response) {
+      [&node, list = table.FindMethod("ListTenants")->run](const auto& request, auto& response) {
         Outcome outcome = list(request, response);
-        for (v1::Tenant& tenant : *response.mutable_tenants()) WriteTenantUsage(ledger, tenant);
+        for (v1::Tenant& tenant : *response.mutable_tenants()) WriteTenantUsage(node, tenant);
         return outcome;
       });
   table.Add<v1::TenantMetricsRequest, v1::PrometheusText>(

@@ -82,11 +82,6 @@ std::uint64_t SumMaxBytes(const Definitions& definitions, std::string_view tenan
   return bytes;
 }
 
-// The rest is for trimmed blocks that await compaction, and for sessions.
-std::uint64_t GetDiskBudget(std::uint64_t disk_bytes) {
-  return disk_bytes / 10 * 7;
-}
-
 bool OverlapsAny(const std::vector<std::string>& filters, const std::string& filter) {
   if (filter.empty()) return true;
   return std::ranges::any_of(
@@ -411,6 +406,11 @@ MaybeRejection Editor::CheckLimits(const Definitions& next) const {
       ExplainDiskExcess(next, environment_.disk_bytes, environment_.disk_node);
   if (excess.empty()) return std::nullopt;
   return MakeConflict("max_bytes", excess);
+}
+
+// The rest is for trimmed blocks that await compaction, and for sessions.
+std::uint64_t GetDiskBudget(std::uint64_t disk_bytes) {
+  return disk_bytes / 10 * 7;
 }
 
 std::string ExplainDiskExcess(const Definitions& definitions, std::uint64_t disk_bytes,

@@ -90,6 +90,8 @@ class Editor {
 [[nodiscard]] std::string ExplainTooSmallQuota(const Definitions& definitions,
                                                const std::string& tenant, std::uint64_t quota);
 
+// How much of a disk, without its journal and reserve, size limits may promise.
+[[nodiscard]] std::uint64_t GetDiskBudget(std::uint64_t disk_bytes);
 // Empty if the size limits of all streams fit. The disk is as in Editor::Environment.
 [[nodiscard]] std::string ExplainDiskExcess(const Definitions& definitions,
                                             std::uint64_t disk_bytes, const std::string& disk_node);

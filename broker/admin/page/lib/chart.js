@@ -66,7 +66,7 @@ export function createChart ({ signal, title, format, formatTick = format, fromZ
     return {
       width: element.clientWidth || 300,
       height: HEIGHT,
-      padding: [8, 14, 0, 0],
+      padding: [8, 28, 0, 0],
       cursor: { y: false, drag: { x: false }, sync: { key: 'time' } },
       legend: { markers: { width: 0, fill: (self, index) => COLORS[(index - 1) % COLORS.length] } },
       scales: { x: { range: () => shown.range }, y: { range: yRange } },

@@ -1,5 +1,5 @@
 // Fills a TopicTree from the live feed and from the retained messages.
-import { canWrite, find, get, getRows, path } from './api.js'
+import { canWrite, find, get, getRows, getTenant, path } from './api.js'
 import { countBase64Bytes } from './payload.js'
 import { poll } from './poll.js'
 
@@ -25,7 +25,8 @@ export const truncateForPreview = (message) => ({ ...message, payload: btoa(atob
 // Calls onChange({ feed, retained }), both states of poll(), after each change of the tree. The data of `feed` is
 // { messages, missing, skipped }. A message's `run` changes when messages before it may be missing because nobody read the feed.
 // `listVisible()` returns the nodes whose retained values should be loaded.
-export function watchTopics ({ signal, filter, tree, listVisible, onChange }) {
+export function watchTopics ({ signal, filter, tree, listVisible, hasTenants, onChange }) {
+  const coversTenants = filter === '#' && !getTenant()
   const states = { feed: {}, retained: {} }
   const report = (key) => (state) => {
     states[key] = state
@@ -38,7 +39,13 @@ export function watchTopics ({ signal, filter, tree, listVisible, onChange }) {
   async function readFeed (attempt) {
     const parameters = { filter, max_payload_bytes: /[#+]/.test(filter) ? PREVIEW_BYTES_MAX : 65536 }
     if (states.feed.error || Date.now() - readAt > FEED_IDLE_MS) run++
-    const page = await get(`${canWrite() ? '/export' : ''}/feeds/${FEED_ID}`, parameters, attempt)
+    const url = `${canWrite() ? '/export' : ''}/feeds/${FEED_ID}`
+    const page = await get(url, parameters, attempt)
+    if (coversTenants && hasTenants()) {
+      const inTenants = await get(`${url}-tenants`, { ...parameters, filter: '$tenant/#' }, attempt)
+      page.messages.push(...inTenants.messages)
+      skipped += Number(inTenants.skipped)
+    }
     readAt = Date.now()
     skipped += Number(page.skipped)
     for (const message of page.messages) tree.addMessage(Object.assign(message, { run, receivedAt: performance.now() }))
@@ -47,7 +54,10 @@ export function watchTopics ({ signal, filter, tree, listVisible, onChange }) {
 
   async function listRetained (attempt) {
     const listedAt = performance.now()
-    const { rows, more } = await getRows('/retained', { filter }, 'topics', RETAINED_TOPICS_MAX, attempt)
+    const list = (each, max) => getRows('/retained', { filter: each }, 'topics', max, attempt)
+    const lists = [await list(filter, RETAINED_TOPICS_MAX)]
+    if (coversTenants) lists.push(await list('$tenant/#', RETAINED_TOPICS_MAX - lists[0].rows.length))
+    const [rows, more] = [lists.flatMap((each) => each.rows), lists.some((each) => each.more)]
     tree.applyRetainedList(rows, !more, listedAt)
     return { more }
   }

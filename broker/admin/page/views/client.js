@@ -68,6 +68,7 @@ function renderConnection (client) {
 function renderSession (session) {
   return facts([
     ['Queued', formatCount(session.queued)],
+    ['Waiting bytes', formatBytes(session.queued_bytes)],
     ['Dropped, queue full', formatCount(session.dropped)],
     ['User', renderUser(session.user_name)],
     ['Shard', session.shard],

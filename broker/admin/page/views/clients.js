@@ -61,7 +61,7 @@ export function showClients ({ query, cluster, signal }) {
 
   const list = pagedPanel({
     signal,
-    load: (cursor, attempt) => get('/search/clients', { ...parameters, cursor, limit: PAGE_ROWS }, attempt),
+    load: (cursor, attempt) => get('/search/clients', { ...parameters, any_tenant: true, cursor, limit: PAGE_ROWS }, attempt),
     render: (page) => [
       missingNotice(page.missing),
       page.clients.length > 0 &&

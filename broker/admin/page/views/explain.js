@@ -1,7 +1,7 @@
 // Says what would happen to a message, or what has happened to a client.
 import { get, path } from '../lib/api.js'
 import { h } from '../lib/dom.js'
-import { readForm, selectField, textField } from '../lib/form.js'
+import { checkbox, readForm, selectField, textField } from '../lib/form.js'
 import { formatCount, formatReason } from '../lib/format.js'
 import { livePanel } from '../lib/panel.js'
 import { linkTo, saveQuery } from '../lib/route.js'
@@ -28,6 +28,11 @@ function renderDecision (decision) {
     renderRule(decision) || reasonText(decision.detail.replace(/^(allowed|denied): /, ''))]
 }
 
+function renderNamesake (id, tenant) {
+  const query = { tenant: tenant === '$global' ? '' : tenant, to: id.replace(/^\$tenant\/[^/]+\//, '') }
+  return h('div', {}, h('a', { href: linkTo('explain', query) }, tenant))
+}
+
 // `right` is a row of facts(). A publisher that was given only by its user has no identifier, and so no history.
 function renderClient (title, report, missing, right) {
   const { client_id: id, state, user_name: user, drops } = report
@@ -39,6 +44,8 @@ function renderClient (title, report, missing, right) {
       id && ['Client', [clientLink(id), ' ', stateBadge]],
       ['User', user ? name(user) : muted(isStranger ? 'not known' : 'anonymous')],
       right,
+      report.mount_point && ['Mount point', name(report.mount_point)],
+      report.found_in.length > 0 && ['Known elsewhere', report.found_in.map((tenant) => renderNamesake(id, tenant))],
       ...id ? listLastEnds(report) : []
     ]),
     drops.length > 0 && [h('h3', {}, 'Latest dropped messages'), renderDrops(report)])
@@ -92,7 +99,8 @@ function renderNearMisses (misses) {
 function chooseTone (answer) {
   const { subscriber, sent, queued, dropped, groups, streams, missing } = answer
   const outcomes = new Set([...groups, ...streams].map(({ outcome }) => outcome))
-  const arrives = sent + queued > 0 || outcomes.has('sent') || outcomes.has('queued') || (outcomes.has('kept') && !subscriber)
+  const arrives = sent + queued + answer.outside_tenant > 0 ||
+    outcomes.has('sent') || outcomes.has('queued') || (outcomes.has('kept') && !subscriber)
   if (isRefused(answer) || !arrives) return 'bad'
   return queued + dropped + missing.length > 0 || outcomes.has('queued') || outcomes.has('dropped') ? 'warn' : 'good'
 }
@@ -142,6 +150,8 @@ export function showExplain ({ query, signal }) {
     textField('To client', 'to', { value: query.to, placeholder: 'all' }),
     textField('Publish as user', 'user', { value: query.user, placeholder: 'its own' }),
     selectField('QoS', 'qos', [['', 'Default'], ['0', '0'], ['1', '1'], ['2', '2']], query.qos),
+    textField('Payload bytes', 'payload_bytes', { type: 'number', min: 0, max: 268435455, value: query.payload_bytes }),
+    checkbox('Retain', 'retain', query.retain === 'true', 'true'),
     h('button', { class: 'primary' }, 'Explain'))
   let question = readForm(form)
   const answer = livePanel({

@@ -15,6 +15,7 @@ const LINKS = new Map([
   ['stream', (stream) => linkToItem('streams', stream)],
   ['queue', (queue) => linkToItem('queues', queue)],
   ['sink', (sink) => linkToItem('sinks', sink)],
+  ['tenant', (tenant) => linkToItem('tenants', tenant)],
   ['hook', () => linkTo('hooks')]
 ])
 

@@ -1,5 +1,5 @@
 // Publishes a message, from its own page or from a dialog.
-import { canWrite, post } from '../lib/api.js'
+import { canWrite, getTenant, post } from '../lib/api.js'
 import { confirmAction, openDialog, showToast } from '../lib/dialog.js'
 import { h } from '../lib/dom.js'
 import { checkbox, fieldRow, selectField, submitForm, textArea, textField } from '../lib/form.js'
@@ -71,8 +71,14 @@ export const openPublishDialog = (topic) =>
   openDialog({ title: 'Publish', content: publishFields(topic), action: 'Publish', submit: publish })
 
 export function showPublish ({ query }) {
-  const form =
-    submitForm(publishFields(query.topic), actionButton('Publish', undefined, { type: 'submit', class: 'primary' }), publish)
+  // Choosing a tenant shows the view again, and keeps what was typed.
+  const shown = document.getElementById('publish')
+  const key = JSON.stringify([query.topic, canWrite()])
+  const form = shown?.dataset.key === key && shown.dataset.tenant !== getTenant()
+    ? shown
+    : submitForm(publishFields(query.topic), actionButton('Publish', undefined, { type: 'submit', class: 'primary' }), publish)
+  form.id = 'publish'
+  Object.assign(form.dataset, { key, tenant: getTenant() })
   return [
     pageHeader('Publish'),
     !canWrite() && notice('plain', 'Publishing requires a token with the write role.'),

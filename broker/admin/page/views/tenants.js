@@ -7,7 +7,7 @@ import { UNKNOWN, formatBytes, formatCount, formatRate, pluralize } from '../lib
 import { livePanel } from '../lib/panel.js'
 import { linkTo } from '../lib/route.js'
 import { table } from '../lib/table.js'
-import { actionButton, badge, card, emptyState, facts, fullName, meter, muted, name, notice, pageHeader, tenantLink }
+import { actionButton, badge, card, emptyState, facts, fullName, meter, muted, name, notice, pageHeader, reasonText, tenantLink }
   from '../lib/widgets.js'
 import { prefixList } from './prefix-list.js'
 
@@ -31,7 +31,22 @@ const QUOTAS = [
   }
 ]
 
-export const renderTenantState = ({ state }) => badge(TONES[state] ?? 'plain', state)
+const STORED_KINDS = [
+  ['sessions', 'Durable sessions'],
+  ['retained', 'Retained messages'],
+  ['streams', 'Limits of its streams'],
+  ['clients', 'Connected clients'],
+  ['global_copies', 'In global sessions, queues and sinks']
+]
+
+export function renderTenantState ({ state, usage }) {
+  const reached = QUOTAS.filter(({ field }) => usage?.reached?.includes(field))
+  if (state !== 'enabled' || reached.length === 0) return badge(TONES[state] ?? 'plain', state)
+  return badge(reached.every(({ isRate }) => isRate) ? 'warn' : 'bad',
+    `at quota: ${reached.map(({ title }) => title.toLowerCase()).join(', ')}`)
+}
+
+const renderWarning = (text) => notice('warn', h('strong', {}, 'Warning: '), `${reasonText(text)}.`)
 
 function renderUsage (tenant, { title, field, format }) {
   const [used, limit] = [tenant.usage?.[field.replace('max_', '')], Number(tenant[field])]
@@ -55,8 +70,9 @@ function formatQuota (value, { isSize }) {
   return `${value / 1024 ** power}${UNITS[power]}`
 }
 
-function parseQuota (text, { title, isSize }) {
-  const [, digits, unit = ''] = /^(\d+) *([KMGT]iB)?$/.exec(text.replace(/(?<=\d),(?=\d{3}(?!\d))/g, '') || '0') ?? []
+function parseQuota (text, { title, isSize, isRate }) {
+  const plain = text.replace(/(?<=\d)[,_](?=\d{3}(?!\d))|^unlimited$/g, '').replace(isRate ? /(?<=.)\/s$/ : '', '')
+  const [, digits, unit = ''] = /^(\d+) *([KMGT]iB)?$/.exec(plain || '0') ?? []
   if (!digits || (unit && !isSize)) {
     throw new Error(`${title}: expected a whole number${isSize ? ', which may end in KiB, MiB, GiB or TiB' : ''}.`)
   }
@@ -64,13 +80,15 @@ function parseQuota (text, { title, isSize }) {
 }
 
 // Without `existing` it creates a tenant. It sends only the changed quotas, so that concurrent changes of others stay.
-function editTenant (existing) {
+// The warnings of the response go into the element `warnings`.
+function editTenant (warnings, existing, firstWarning) {
   const getInitial = (quota) => formatQuota(existing?.[quota.field], quota)
   const fields = QUOTAS.map((quota) => textField(`${quota.title}${quota.isRate ? ', per second' : ''}`, quota.field,
     { value: getInitial(quota), placeholder: existing ? 'unlimited' : 'default' }))
   return openDialog({
     title: existing ? 'Edit quotas' : 'Add a tenant',
     content: [
+      firstWarning ? renderWarning(firstWarning) : undefined,
       existing
         ? h('p', {}, 'Lowering a quota of ', name(existing.name), ' disconnects and deletes nothing.')
         : textField('Name', 'name', { required: true, hint: 'Up to 64 letters, digits, dots, underscores or hyphens.' }),
@@ -82,7 +100,11 @@ function editTenant (existing) {
     async submit (values) {
       const change = Object.fromEntries(QUOTAS.filter((quota) => values[quota.field].trim() !== getInitial(quota))
         .map((quota) => [quota.field, parseQuota(values[quota.field].trim(), quota)]))
-      await (existing ? post(path`/tenants/${existing.name}`, change) : post('/tenants', { ...change, name: values.name }))
+      const saved = await (existing
+        ? post(path`/tenants/${existing.name}`, change)
+        : post('/tenants', { ...change, name: values.name }))
+      warnings.replaceChildren(...saved.warnings.map(renderWarning))
+      warnings.hidden = saved.warnings.length === 0
       showToast('The tenant was saved.')
     }
   })
@@ -111,18 +133,18 @@ const deleteTenant = (tenant) => openDialog({
   }
 })
 
-function renderActions (tenant, refresh) {
+function renderActions (tenant, refresh, warnings) {
   const thenRefresh = (act) => async () => { if (await act()) refresh() }
   const fixed = tenant.from_file && { disabled: true, title: 'The configuration file defines this tenant' }
   const action = tenant.state === 'disabled' ? 'Enable' : 'Disable'
   return [
-    actionButton('Edit quotas', thenRefresh(() => editTenant(tenant)), fixed),
+    actionButton('Edit quotas', thenRefresh(() => editTenant(warnings, tenant)), fixed),
     actionButton(action, thenRefresh(() => switchState(tenant, action))),
     actionButton('Delete', thenRefresh(() => deleteTenant(tenant)), { class: 'danger', ...fixed })
   ]
 }
 
-function renderTenant (tenant, refresh) {
+function renderTenant (tenant, refresh, warnings) {
   const { usage } = tenant
   const describeTraffic = (way) =>
     usage ? `${pluralize(usage[`messages_${way}`], 'message')}, ${formatBytes(usage[`bytes_${way}`])}` : UNKNOWN
@@ -130,7 +152,7 @@ function renderTenant (tenant, refresh) {
     h('div', { class: 'page-header' },
       h('div', { class: 'subject' }, fullName(tenant.name), renderTenantState(tenant)),
       h('div', { class: 'actions' }, h('a', { class: 'button', href: linkTo('clients') }, 'Clients'),
-        !isConfined() && tenant.state !== 'deleting' && renderActions(tenant, refresh))),
+        !isConfined() && tenant.state !== 'deleting' && renderActions(tenant, refresh, warnings))),
     tenant.from_file && !isConfined() && notice('plain', 'To change its quotas, edit the configuration file and reload it.'),
     card('Quotas', table([
       { title: 'Quota', cell: (quota) => quota.title },
@@ -138,6 +160,8 @@ function renderTenant (tenant, refresh) {
       { title: 'Limit', cell: ({ field, format }) => Number(tenant[field]) ? format(tenant[field]) : muted('unlimited') },
       { title: 'Rejections and pauses', cell: (quota) => renderRejections(tenant, quota) }
     ], QUOTAS)),
+    usage?.stored_by_kind &&
+      card('Stored bytes', facts(STORED_KINDS.map(([kind, title]) => [title, formatBytes(usage.stored_by_kind[kind])]))),
     card(['Traffic ', muted('since the nodes started')], facts([
       ['Received from its clients', describeTraffic('received')],
       ['Sent to them', describeTraffic('sent')],
@@ -147,21 +171,28 @@ function renderTenant (tenant, refresh) {
 }
 
 export function showTenant ({ signal }) {
+  const warnings = h('div', { class: 'stack', hidden: true })
   const panel = livePanel({
     signal,
     intervalMs: 2000,
     load: async (attempt) => ({ tenant: await find(path`/tenants/${getTenant()}`, attempt) }),
     render: ({ tenant }) =>
-      tenant ? renderTenant(tenant, panel.refresh) : emptyState('There is no tenant named ', name(getTenant()), '.')
+      tenant ? renderTenant(tenant, panel.refresh, warnings) : emptyState('There is no tenant named ', name(getTenant()), '.')
   })
-  return [pageHeader('Tenant', !isConfined() && h('a', { href: linkTo('tenants') }, 'All tenants')), panel.element]
+  return [pageHeader('Tenant', !isConfined() && h('a', { href: linkTo('tenants') }, 'All tenants')), warnings, panel.element]
 }
 
 export function showTenants (context) {
   if (isConfined()) return showTenant(context)
+  const warnings = h('div', { class: 'stack', hidden: true })
+  let firstWarning
   const list = prefixList(context, {
     label: 'Name starts with',
-    load: (parameters, signal) => get('/tenants', parameters, signal),
+    async load (parameters, signal) {
+      const page = await get('/tenants', parameters, signal)
+      firstWarning = page.first_tenant_warning
+      return page
+    },
     field: 'tenants',
     empty: 'No tenants. A tenant has its own topics, client identifiers and quotas.',
     columns: [
@@ -171,6 +202,6 @@ export function showTenants (context) {
       { title: 'Rejections', numeric: true, cell: renderAllRejections }
     ]
   })
-  return [pageHeader('Tenants', actionButton('Add tenant', list.thenRefresh(() => editTenant()), { class: 'primary' })),
-    card('', list.elements)]
+  const add = list.thenRefresh(() => editTenant(warnings, undefined, firstWarning))
+  return [pageHeader('Tenants', actionButton('Add tenant', add, { class: 'primary' })), warnings, card('', list.elements)]
 }

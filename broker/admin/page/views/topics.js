@@ -9,6 +9,7 @@ import { RETAINED_TOPICS_MAX, watchTopics } from '../lib/topic-feed.js'
 import { TopicTree } from '../lib/topic-tree.js'
 import { actionButton, button, card, missingNotice, muted, notice, pageHeader } from '../lib/widgets.js'
 import { openPublishDialog } from './publish.js'
+import { hasTenants } from './tenant-selector.js'
 import { createTopicDetails } from './topic-details.js'
 import { topicRatesCard } from './topic-rates.js'
 import { createTopicRows } from './topic-rows.js'
@@ -35,7 +36,8 @@ function renderReservedHint () {
     return h('small', { class: 'reserved' }, 'This filter leaves out topics that begin with $, such as ', link('$events/#'), '.')
   }
   return h('small', { class: 'reserved' }, 'Unlike the overview, this filter leaves out topics that begin with $. Watch ',
-    link('$SYS/#'), ' or ', link('$events/#'), '. In a cluster, only MQTT clients get the $SYS statistics.')
+    link('$SYS/#'), ' or ', link('$events/#'), '. In a cluster, only MQTT clients get the $SYS statistics. ',
+    'The topics of tenants are under ', link('$tenant/#'), ', which # includes here.')
 }
 
 export function showTopics ({ query, signal }) {
@@ -88,6 +90,7 @@ export function showTopics ({ query, signal }) {
     filter,
     tree,
     listVisible: rows.listVisible,
+    hasTenants,
     onChange (next) {
       states = next
       const messages = states.feed.data?.messages

@@ -1,0 +1,25 @@
+// The limits and quotas that would stop a message, whatever its publisher's rights.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "broker/admin/calls/node_calls.h"
+#include "ternmq/admin/v1/explain.pb.h"
+
+namespace tern::admin {
+
+// Empty if none would. `mount_bytes` of the topic are not in the packet. `calls` are those for
+// users.
+[[nodiscard]] std::string FindLimitRefusal(NodeCalls& node,
+                                           const ternmq::admin::v1::ExplainMessageRequest& query,
+                                           std::size_t mount_bytes, const CallTable& calls);
+
+// That the topic's tenant has reached max_stored_bytes, and with what.
+[[nodiscard]] std::string DescribeFullTenant(NodeCalls& node, std::string_view topic);
+
+// A sentence with a leading blank, or empty if the tenant is at no quota.
+[[nodiscard]] std::string DescribeReachedQuotas(NodeCalls& node, std::string_view tenant,
+                                                bool with_storage);
+
+}  // namespace tern::admin
