@@ -301,6 +301,12 @@ void AddQuotas(Metrics& metrics, const tenancy::Ledger& ledger) {
                        {{"quota", std::string(tenancy::kQuotaKeys[quota])}},
                        ledger.counters().rejections[quota]);
   }
+  for (std::size_t resource = 0; resource < tenancy::kResourceNames.size(); ++resource) {
+    metrics.AddCounter("ternmq_shares_exceeded_total",
+                       "Rejections and disconnects because a tenant had used up its share.",
+                       {{"resource", std::string(tenancy::kResourceNames[resource])}},
+                       ledger.counters().shares_exceeded[resource]);
+  }
   metrics.AddGauge("ternmq_quota_waiting",
                    "CONNECT and SUBSCRIBE packets that wait for a decision on a tenant's quota.",
                    {}, ledger.waiting());

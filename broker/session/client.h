@@ -167,8 +167,8 @@ class Client final : public net::Handler, private net::TimerOwner {
   [[nodiscard]] std::optional<ClientFacts> Facts() const;
   [[nodiscard]] std::optional<ClientView> GetView() const;
   [[nodiscard]] std::shared_ptr<const auth::Identity> GetIdentity() const;
-  [[nodiscard]] Forecast ForecastDelivery(mqtt::QoS qos) const {
-    return outbound_.ForecastDelivery(qos);
+  [[nodiscard]] Forecast ForecastDelivery(mqtt::QoS qos, std::string_view topic) const {
+    return outbound_.ForecastDelivery(qos, topic);
   }
   // Null: it has none, or the store has them.
   [[nodiscard]] EphemeralSubscriptions* subscriptions() noexcept { return subscriptions_.get(); }

@@ -124,7 +124,7 @@ std::optional<Inbound::Rejection> Inbound::Screen(const mqtt::Publish& publish,
       sessions().store().GetLedger()->RecordExceededShare(
           tenancy::SplitTopic(topic).tenant, tenancy::Resource::kGlobalStream, sessions().now_ms());
       return Rejection{Reason::kQuotaExceeded, DropReason::kStreamFull,
-                       "cannot store the message: the tenant has used up its share of a stream"};
+                       tenancy::kStreamShareIsFull};
     }
     if (drop != DropReason::kStreamFull) return Rejection{Reason::kNotAuthorized, *drop, nullptr};
     return Rejection{Reason::kQuotaExceeded, *drop, "cannot store the message: a stream is full"};

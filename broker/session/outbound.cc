@@ -481,7 +481,7 @@ void Outbound::ReportLost() {
   }
 }
 
-Forecast Outbound::ForecastDelivery(QoS qos) const {
+Forecast Outbound::ForecastDelivery(QoS qos, std::string_view topic) const {
   if (qos == QoS::k0) {
     if (!blocked() && !qos0_waits()) return Forecast::kSent;
     return CanQueueQos0() ? Forecast::kQueued : Forecast::kSlowSubscriber;
@@ -490,7 +490,10 @@ Forecast Outbound::ForecastDelivery(QoS qos) const {
   const config::Mqtt& settings = sessions_.settings();
   if (settings.max_queued_messages == 0) return Forecast::kQueueFull;
   // The size of the message is not known, so it is taken to be that of the last one.
-  if (idle() || !IsQueueFull(state_->queue->back().message->cost())) return Forecast::kQueued;
+  const std::size_t cost = idle() ? 0 : state_->queue->back().message->cost();
+  if (!IsQueueFull(cost) && !ExceedsShare(tenancy::SplitTopic(topic).tenant, cost)) {
+    return Forecast::kQueued;
+  }
   if (state_->queue->front().expires_at_ms <= sessions_.now_ms()) return Forecast::kQueued;
   return settings.queue_full == config::QueueFull::kRejectNewest ? Forecast::kQueueFull
                                                                  : Forecast::kReplacesOldest;

@@ -129,7 +129,7 @@ class Outbound {
 
   [[nodiscard]] const Traffic& traffic() const noexcept { return traffic_; }
   // Of a durable session, only for QoS 0; its other messages are the store's to queue.
-  [[nodiscard]] Forecast ForecastDelivery(mqtt::QoS qos) const;
+  [[nodiscard]] Forecast ForecastDelivery(mqtt::QoS qos, std::string_view topic) const;
   // Removes expired messages first.
   [[nodiscard]] ClientMemory MeasureMemory();
   // Counts a message that comes to nothing, and tells whoever traces it.

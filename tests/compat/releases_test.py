@@ -85,7 +85,12 @@ class Release(Fixture):
         sessions = [name for stage in self.stream_stages
                     for name in (f"{stage}-stream-reader", f"$tenant/{stage}-tenant/reader", f"$tenant/{stage}-tenant/writer")]
         topics = [f"$tenant/{stage}-tenant/status" for stage in self.stream_stages]
-        Checker(self, nodes).check_all(self.manifest, restored, sessions, topics)
+        charged = {f"charged-{stage}-tenant": self.manifest[stage]["tenants"]["global_copies"]
+                   for stage in self.stream_stages if self.manifest[stage].get("tenants")}
+        Checker(self, nodes).check_all(self.manifest, restored, [*sessions, *charged], topics)
+        for name, expected in charged.items():
+            if not restored:  # A restored session's messages are charged to nobody.
+                TenantContents(nodes).check_global_copies(name, expected)
         for stage in self.stream_stages:
             SinkContents(nodes).check(self, f"{stage}-stream", self.manifest[stage]["streams"], has_new_id=restored)
             SinkContents(nodes).check_sink(self, stage, self.manifest[stage]["sink"], self.service)

@@ -36,7 +36,27 @@ class TenantContents:
             for topic in ("status", "$own"):
                 writer.publish_acked(topic, stage.encode(), retain=True)
         wait_for(lambda: ask(self.node, "GET", f"/tenants/{stage}-deleted")[0] == 404, "the deletion", DEADLINE_S)
-        return {}
+        return {"global_copies": self.write_global_copies(f"charged-{stage}")}
+
+    def count_global_copies(self, name):
+        return int(self.call("GET", f"/tenants/{name}")["usage"]["XKIND"]["global_copies"])
+
+    def write_global_copies(self, name):
+        """Leaves a message in a global session, and one in a global stream. Returns what they count."""
+        self.call("POST", "/tenants", {"name": name})
+        self.call("POST", "/users", {"name": name, "password": "secret", "add_rules": [{"access": "read", "filter": "$tenant/#"}]})
+        self.call("POST", "/streams", {"name": name, "filters": [f"$tenant/{name}/#"], "max_bytes": "1MiB", "max_age": "36500d"})
+        with self.connect(name, name) as back_end:
+            back_end.subscribe(f"$tenant/{name}/#", qos=1)
+            back_end.disconnect()
+        self.call("POST", f"/publish?tenant={name}", {"topic": "t", "text": "x" * 1000, "qos": 1})
+        wait_for(lambda: self.count_global_copies(name) > 2000, "both copies to count", DEADLINE_S)
+        return self.count_global_copies(name)
+
+    def check_global_copies(self, name, expected):
+        wait_for(lambda: self.count_global_copies(name) == expected, "both copies to count", DEADLINE_S)
+        with self.connect(name, name) as back_end:
+            back_end.expect_publish("x" * 1000)
 
     def check(self, test, stage):
         tenant, disabled = self.call("GET", f"/tenants?prefix={stage}")["tenants"]

@@ -102,7 +102,7 @@ class Diagnosis(OperatorCase):
         meter.publish_acked("big", bytes(20_000), retain=True)
         self.await_text("tenant list", "max_connections,max_stored_bytes")
         self.assertRegex(self.ctl("tenant list"), r"connections=1/1,stored_bytes=[\d.]+KiB/10KiB")
-        self.assertRegex(self.ctl("tenant show acme"), r"\nretained +\d+")
+        self.assertRegex(self.ctl("tenant show acme"), r"\nretained +(20\d\d\d|19\.\d+KiB)")
         self.assertRegex(self.ctl("explain --client meter --tenant acme"), r"max_connections \(1 of 1\).* of 10KiB")
         line = "explain --tenant acme --from meter --topic big --retain "
         self.assertRegex(self.ctl(line + "--qos 0"), r"^Nobody.*max_stored_bytes \(")

@@ -125,7 +125,7 @@ class Streams(TenantCase):
         self.assertIn("does not exist", self.ctl("queue add jobs # --stream beta:log", "acme", code=1))
         self.assertIn("90 % of its max_stored_bytes", self.ctl("stream add log # --max-bytes 60MiB", "acme", code=1))
         self.assertIn("no stream named log\n", self.ctl("stream show log", "acme", code=1))
-        self.assertIn("one tenant can fill all", self.ctl("stream add all $tenant/+/a --full refuse --max-bytes 1MiB"))
+        self.assertIn("the history of all counts towards", self.ctl("stream add all $tenant/+/a --full refuse --max-bytes 1MiB"))
         record = {"time_us": 1, "message": {"topic": "$tenant/acme/a"}}
         status, answer, _ = ask(self.node, "POST", "/import/records", {"stream": "beta:log", "records": [record]})
         self.assertEqual(status, 400)

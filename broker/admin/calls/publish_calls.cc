@@ -150,6 +150,9 @@ Outcome Publish(NodeCalls& node, const v1::PublishRequest& request, v1::PublishR
     return {Kind::kInvalid,
             "topic: $stream/ and $queue/ are reserved while a stream or queue exists"};
   }
+  if (published->refusal == session::DropReason::kTenantFull) {
+    return {Kind::kUnavailable, tenancy::kStreamShareIsFull};
+  }
   if (published->refusal) {
     return {Kind::kUnavailable, "cannot store the message: a matching stream is full"};
   }

@@ -28,25 +28,34 @@ std::uint64_t GetPublishPacketSize(std::size_t topic_bytes,
   return header + body;
 }
 
-bool HasRoomToRetain(NodeCalls& node, const v1::ExplainMessageRequest& query,
-                     const CallTable& calls) {
+std::string FindRetainedRefusal(NodeCalls& node, const v1::ExplainMessageRequest& query,
+                                const CallTable& calls) {
   v1::GetRetainedRequest request;
   request.set_topic(query.topic());
   v1::RetainedMessage old;
   const Outcome found = calls.FindMethod("GetRetained")->run(request, old);
-  if (!found.done() && found.kind() != Outcome::Kind::kNotFound) return true;
-  if (found.done() && query.payload_bytes() <= old.payload().size()) return true;
+  if (!found.done() && found.kind() != Outcome::Kind::kNotFound) return {};
+  if (found.done() && query.payload_bytes() <= old.payload().size()) return {};
   v1::GetOverviewResponse overview;
-  if (!calls.FindMethod("GetOverview")->run(v1::GetOverviewRequest(), overview).done()) return true;
-  std::uint64_t bytes =
-      overview.totals().retained_bytes() + query.payload_bytes() - old.payload().size();
-  if (!found.done()) {
-    if (overview.totals().retained() >= node.settings().retain_max_messages) return false;
-    mqtt::MessageView empty;
-    empty.topic = query.topic();
-    bytes += replica::RetainedStore::CostOf(empty);
+  if (!calls.FindMethod("GetOverview")->run(v1::GetOverviewRequest(), overview).done()) return {};
+  mqtt::MessageView empty;
+  empty.topic = query.topic();
+  const std::uint64_t growth = query.payload_bytes() - old.payload().size() +
+                               (found.done() ? 0 : replica::RetainedStore::CostOf(empty));
+  const std::uint64_t bytes = overview.totals().retained_bytes() + growth;
+  const std::uint64_t messages = found.done() ? 0 : overview.totals().retained() + 1;
+  const config::Mqtt& limits = node.settings();
+  if (messages > limits.retain_max_messages || bytes > limits.retain_max_bytes)
+    return "the retained store is full";
+  const auto tenant = ReadQuotaState(node, tenancy::SplitTopic(query.topic()).tenant);
+  if (!tenant) return {};
+  // Only the tenant's bytes are known, so its messages are taken to have the average size.
+  const std::uint64_t own = tenant->usage.totals[tenancy::figure::kShardKinds] + growth;
+  if (tenancy::ExceedsShare(own, bytes, limits.retain_max_bytes) ||
+      tenancy::ExceedsShare(messages * own / bytes, messages, limits.retain_max_messages)) {
+    return "the tenant has used up its share of the retained store, in most shards or all";
   }
-  return bytes <= node.settings().retain_max_bytes;
+  return {};
 }
 
 }  // namespace
@@ -72,8 +81,8 @@ std::string FindLimitRefusal(NodeCalls& node, const v1::ExplainMessageRequest& q
       !writable.done() && !mqtt::IsReservedTopic(local))
     return writable.sentence();
   // With QoS 0 it is still delivered.
-  if (needs_storage && query.retain() && query.qos() > 0 && !HasRoomToRetain(node, query, calls))
-    return "the retained store is full";
+  if (needs_storage && query.retain() && query.qos() > 0)
+    return FindRetainedRefusal(node, query, calls);
   return {};
 }
 

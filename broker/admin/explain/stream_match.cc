@@ -23,10 +23,12 @@ v1::MatchedStream JudgeStream(const streams::Catalog& catalog, const streams::St
     row.set_outcome("skipped");
     row.set_detail("stream " + stream.name +
                    " keeps no QoS 0; publish with QoS 1, or set keep_qos0");
-  } else if (catalog.IsFull({stream.id, row.partition()})) {
+  } else if (catalog.Refuses({stream.id, row.partition()}, query.topic())) {
     // QoS 0 still reaches other subscribers.
     row.set_outcome(query.qos() == 0 ? "skipped" : "refused");
-    row.set_detail("stream " + stream.name + " is full");
+    row.set_detail(catalog.IsFull({stream.id, row.partition()})
+                       ? "stream " + stream.name + " is full"
+                       : "the tenant has used up its share of stream " + stream.name);
   } else {
     row.set_outcome("kept");
     row.set_detail("readers can replay it");

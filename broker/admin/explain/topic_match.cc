@@ -50,7 +50,7 @@ class ConnectedSubscriber final : public MatchedSubscriber {
         *row.mutable_may_read());
   }
   [[nodiscard]] session::Forecast Forecast(mqtt::QoS qos) const override {
-    return client_.ForecastDelivery(qos);
+    return client_.ForecastDelivery(qos, topic_);
   }
 
  private:
@@ -103,7 +103,7 @@ class ConnectionMatch {
   }
 
   void ReportDurable(const session::Client& client, const auth::Gate& gate) {
-    const bool drops_qos0 = client.ForecastDelivery(mqtt::QoS::k0) == Forecast::kSlowSubscriber;
+    const bool drops_qos0 = client.ForecastDelivery(mqtt::QoS::k0, {}) == Forecast::kSlowSubscriber;
     const bool is_hidden = IsMountPointItself(client, result_.query().topic());
     if (!client.is_own_bridge() &&
         ((!drops_qos0 && !is_hidden) || durable_.size() >= kSlowConnectionsMax))
@@ -179,7 +179,7 @@ class StoredSubscriber final : public MatchedSubscriber {
     const std::uint64_t cost =
         messages.empty() ? 0 : record_.queue.waiting_bytes() / messages.size();
     const replica::QueueLimits limits = sources_.shard.state().GetQueueLimits(record_);
-    if (record_.queue.IsFull(limits, cost) && !HasExpiredHead()) {
+    if (record_.queue.IsFullFor(sources_.topic, limits, cost) && !HasExpiredHead()) {
       return limits.when_full == config::QueueFull::kRejectNewest ? Forecast::kQueueFull
                                                                   : Forecast::kReplacesOldest;
     }

@@ -99,6 +99,17 @@ void ReadSessionCounters(NodeCalls& calls, v1::NodeReport& report) {
 }
 
 void ReadReachedQuotas(NodeCalls& calls, NodeFacts& facts) {
+  constexpr std::array<const char*, tenancy::kResourceNames.size()> kShares = {
+      "its share of memory, so its slowest clients are disconnected, or long filters and wills "
+      "rejected",
+      "its share of the retained store, so new retained messages are rejected",
+      "its share of a global stream, queue or sink, so matching publishes are rejected"};
+  const auto now_ms = static_cast<std::uint64_t>(
+      std::chrono::steady_clock::now().time_since_epoch() / std::chrono::milliseconds(1));
+  for (const auto& [tenant, resource] : calls.store().shared().ledger.ListExceededShares(now_ms)) {
+    std::string& text = facts.tenants_over_share[tenant];
+    text.append(text.empty() ? "" : "; and ").append(kShares[static_cast<std::size_t>(resource)]);
+  }
   calls.GetAccounts()->tenants.VisitAfter({}, [&](const tenancy::Tenant& tenant) {
     if (tenant.quotas == tenancy::Quotas()) return true;
     const QuotaState state(calls.store().shared().ledger, tenant);

@@ -171,6 +171,7 @@ void CheckTenants(const NodeFacts& facts, v1::NodeFindings& findings) {
   };
   add(problem::kTenantFull, facts.full_tenants, ", so its QoS 1 and 2 publishes are rejected");
   add(problem::kTenantAtQuota, facts.tenants_at_quota, "");
+  add(problem::kTenantOverShare, facts.tenants_over_share, "");
   for (const auto& [listener, tenant] : facts.unknown_tenants) {
     *findings.add_items() = MakeProblem(
         problem::kTenantUnknown, listener,

@@ -63,6 +63,7 @@ struct NodeFacts {
   // What each has reached, in words: max_stored_bytes, and the other quotas.
   std::map<std::string, std::string> full_tenants;
   std::map<std::string, std::string> tenants_at_quota;
+  std::map<std::string, std::string> tenants_over_share;
   std::map<std::string, std::string> unknown_tenants;  // by listener
   bool has_refused_files = false;
 };

@@ -51,6 +51,7 @@ inline constexpr ProblemKind
     kBridgeQueueOld{"bridge_queue_old", kWarning, "bridge", "#ternmqbridgequeueold"},
     kTenantFull{"tenant_full", kWarning, "tenant", "#ternmqtenantquotareached"},
     kTenantAtQuota{"tenant_at_quota", kWarning, "tenant", "#ternmqtenantquotareached"},
+    kTenantOverShare{"tenant_over_share", kWarning, "tenant", "#a-tenant-has-used-up-its-share"},
     kTenantUnknown{"tenant_unknown", kWarning, "listener", "#a-listener-has-an-unknown-tenant"},
     kStreamFull{"stream_full", kCritical, "stream", "#ternmqstreamfull"},
     kDefinitionNotApplied{"definition_not_applied", kWarning, "stream", "#a-definition-is-not-in-effect"},

@@ -27,9 +27,10 @@ const char* ProbeList(const Call& list, const std::string& filter, ScanClock::ti
   return "may have";
 }
 
-bool RefusesAllTenants(const streams::Definitions& definitions, streams::Id id) {
+bool KeepsHistoryOfAllTenants(const streams::Definitions& definitions, streams::Id id) {
   const auto found = definitions.streams.find(id);
-  return found != definitions.streams.end() && found->second.refuses_when_full &&
+  return found != definitions.streams.end() &&
+         found->second.role == streams::Stream::Role::kPlain &&
          std::ranges::any_of(found->second.filters, [](const std::string& filter) {
            return filter.starts_with("$tenant/+/") || filter == "$tenant/#";
          });
@@ -76,10 +77,15 @@ std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
          "handled. Purge the queue to stop that; start: latest avoids it");
   }
   for (const auto& [id, stream] : after.streams) {
-    if (!RefusesAllTenants(after, id) || RefusesAllTenants(before, id)) continue;
-    warnings.push_back("one tenant can fill " + stream.name +
-                       ", which then refuses the matching publishes of all tenants; set full: "
-                       "drop_oldest, or define one for each tenant");
+    if (!KeepsHistoryOfAllTenants(after, id) || KeepsHistoryOfAllTenants(before, id)) continue;
+    if (stream.retention.max_age_ms != streams::kNever) {
+      warnings.push_back("the history of " + stream.name +
+                         " counts towards the max_stored_bytes of its tenants, which should fit "
+                         "into its max_bytes together");
+    } else if (!stream.refuses_when_full) {
+      warnings.push_back("one tenant can displace the history of all from " + stream.name +
+                         "; with max_age, it counts towards their max_stored_bytes");
+    }
   }
   return warnings;
 }

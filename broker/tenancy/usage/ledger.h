@@ -27,6 +27,8 @@ namespace tern::tenancy {
 
 inline constexpr const char* kTenantIsFull =
     "cannot store the message: the tenant has reached max_stored_bytes";
+inline constexpr const char* kStreamShareIsFull =
+    "cannot store the message: the tenant has used up its share of a stream";
 
 using TenantNames = std::set<std::string, std::less<>>;
 using FullnessByTenant = std::map<std::string, Fullness, std::less<>>;
