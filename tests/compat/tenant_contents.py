@@ -39,7 +39,7 @@ class TenantContents:
         return {"global_copies": self.write_global_copies(f"charged-{stage}")}
 
     def count_global_copies(self, name):
-        return int(self.call("GET", f"/tenants/{name}")["usage"]["XKIND"]["global_copies"])
+        return int(self.call("GET", f"/tenants/{name}")["usage"]["stored_by_kind"]["global_copies"])
 
     def write_global_copies(self, name):
         """Leaves a message in a global session, and one in a global stream. Returns what they count."""
