@@ -129,11 +129,11 @@ class TenantBridgeTest(BridgeCase):
         for tenant in ("acme", "beta"):
             self.publish(self.remote, f"to/{tenant}/commands", tenant.encode())
         self.assertEqual(device.read().payload, b"beta")
-        self.await_log(self.local, "its tenant has no room")
+        self.await_log(self.local, "bridge dropped a message", topic="to/acme/commands", reason="refused")
 
         self.publish(self.remote, "own/acme/commands", b"waits", retain=True)
         self.configure(make_rule("acme/commands", "in", remote_prefix="own/", local_prefix="$tenant/"))
-        self.await_log(self.local, "which stays at the remote broker")
+        wait_for(lambda: "which stays at the remote broker" in self.local.log(), "the message to wait", DEADLINE_S)
 
 
 if __name__ == "__main__":
