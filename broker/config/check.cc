@@ -200,8 +200,15 @@ class Checker {
     const ListenerTls& tls = listener.tls;
     if (!listener.has_tls()) {
       // A listener that was meant to be encrypted must not turn out to be plain.
-      if (!tls.empty()) {
+      ListenerTls of_proxy;
+      if (listener.proxy_protocol) {
+        of_proxy.require_client_cert = tls.require_client_cert;
+        of_proxy.user_name = tls.user_name;
+      }
+      if (tls != of_proxy) {
         Add(ListenerKeyOf(i, "type"), "must be mqtts or wss when tls keys are set");
+      } else if (tls.user_name != TlsUserName::kNone && tls.user_name != TlsUserName::kCommonName) {
+        Add(ListenerKeyOf(i, "tls.user_name"), "must be cn: a PROXY header carries no other name");
       }
       return;
     }
@@ -295,6 +302,9 @@ class Checker {
     const Mqtt& mqtt = settings_.mqtt;
     if (mqtt.max_keepalive.count() != 0 && mqtt.min_keepalive > mqtt.max_keepalive) {
       Add("mqtt.min_keepalive", "is longer than mqtt.max_keepalive");
+    }
+    if (mqtt.sparkplug_aware && !mqtt.retain_available) {
+      Add("mqtt.sparkplug_aware", "requires mqtt.retain_available: true");
     }
     if (mqtt.output_high_water > mqtt.max_output_bytes) {
       Add("mqtt.output_high_water", "is more than mqtt.max_output_bytes");

@@ -103,7 +103,7 @@ constexpr MosquittoKey kMosquittoKeys[] = {
   {"accept_protocol_versions", Scope::kListener, Value::kText},
   {"http_dir", Scope::kListener, Value::kText, Support::kNoEffect, "TernMQ serves no files"},
   {"max_topic_alias_broker", Scope::kListener, Value::kText, Support::kNoEffect, "max_topic_alias applies to both directions"},
-  {"websockets_headers_size", Scope::kGlobal, Value::kText, Support::kNoEffect, "WebSocket headers are limited to 8 KiB"},
+  {"websockets_headers_size", Scope::kGlobal, Value::kText, Support::kNoEffect, "WebSocket headers are limited to 32 KiB"},
   {"proxy_protocol_v2_require_tls", Scope::kListener, Value::kBoolean, Support::kRefused, "make the proxy forward only TLS connections, and remove this line", "false"},
 
   // TLS of listeners.

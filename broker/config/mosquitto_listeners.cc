@@ -263,8 +263,9 @@ class ListenerTranslator {
     if (!tls &&
         (section.IsTrue("require_certificate") || section.IsTrue("use_identity_as_username"))) {
       report_.AddProblem(*option,
-                         "is not supported with client certificates that the proxy verifies; pass "
-                         "TLS through to a listener with a certfile");
+                         "would let any peer claim a client certificate; instead of "
+                         "require_certificate and use_identity_as_username, set this listener's "
+                         "proxy_from, tls.require_client_cert and tls.user_name (listeners.md)");
     }
     report_.AddWarning(*option,
                        "as in Mosquitto, any peer may claim a client address; set "

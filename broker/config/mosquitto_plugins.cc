@@ -1,5 +1,5 @@
-// The plugin lines of a mosquitto.conf. Only dynamic security is accepted, and its file is
-// imported.
+// The plugin lines of a mosquitto.conf. Two are accepted: dynamic security, whose file is imported,
+// and Sparkplug awareness, which is a setting.
 #include <algorithm>
 
 #include "broker/config/mosquitto_translator.h"
@@ -84,10 +84,41 @@ void CheckListenerOfPlugin(const MosquittoFile& file, const MosquittoSection& li
   }
 }
 
+// Returns the file without the lines of that plugin.
+MosquittoFile TranslateSparkplugPlugin(MosquittoFile file, std::vector<Assignment>& assignments) {
+  std::vector<std::string> names;  // given by plugin_load
+  std::string origin;
+  const auto take_line = [&](const MosquittoOption& option) {
+    const std::string_view key = option.key->name;
+    if (key != "plugin" && key != "global_plugin" && key != "plugin_load" && key != "plugin_use")
+      return false;
+    std::string_view text = StripComment(option.text);
+    const std::string_view name = key.starts_with("plugin_") ? TakeWord(text) : "";
+    if (key == "plugin_use"
+            ? std::ranges::find(names, name) == names.end()
+            : text.substr(text.rfind('/') + 1).find("sparkplug_aware") == text.npos) {
+      return false;
+    }
+    if (key == "plugin_load") {
+      names.emplace_back(name);
+    } else {
+      origin = option.origin();
+    }
+    return true;
+  };
+  std::erase_if(file.global.options, take_line);
+  std::erase_if(file.default_listener.options, take_line);
+  for (MosquittoSection& listener : file.listeners) std::erase_if(listener.options, take_line);
+  if (!origin.empty())
+    AssignmentWriter(assignments, "").Set("mqtt.sparkplug_aware", "true", origin);
+  return file;
+}
+
 }  // namespace
 
-void TranslateMosquittoPlugins(const MosquittoFile& file, std::vector<Assignment>& assignments,
+void TranslateMosquittoPlugins(const MosquittoFile& whole, std::vector<Assignment>& assignments,
                                MosquittoReport& report) {
+  const MosquittoFile file = TranslateSparkplugPlugin(whole, assignments);
   const std::vector<const MosquittoOption*> lines = FindDynamicSecurityLines(file, report);
   const std::vector<const MosquittoSection*> listeners = ListListenerSections(file);
   const auto uses_plugin = [&](const auto* listener) { return UsesPlugin(file, *listener); };

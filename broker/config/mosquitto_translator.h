@@ -53,7 +53,7 @@ void TranslateMosquittoGlobals(const MosquittoSection& global, std::vector<Assig
 void TranslateMosquittoListeners(const std::string& path, const MosquittoFile& file,
                                  const MosquittoHost& host, std::vector<Assignment>& assignments,
                                  MosquittoReport& report);
-void TranslateMosquittoPlugins(const MosquittoFile& file, std::vector<Assignment>& assignments,
+void TranslateMosquittoPlugins(const MosquittoFile& whole, std::vector<Assignment>& assignments,
                                MosquittoReport& report);
 void TranslateMosquittoBridges(const MosquittoFile& file, const MosquittoHost& host,
                                std::vector<Assignment>& assignments, MosquittoReport& report);

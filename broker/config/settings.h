@@ -98,8 +98,8 @@ struct Listener {
   ListenerTls tls = {};
   std::vector<std::string> proxy_from = {};          // networks ("10.0.0.0/8") or "unix"
   std::vector<std::string> forwarded_for_from = {};  // likewise; WebSocket only
-  // For PROXY header, TLS and WebSocket handshake together.
-  std::chrono::milliseconds handshake_timeout = std::chrono::seconds(10);
+  // Of silence during the PROXY header and the TLS and WebSocket handshakes.
+  std::chrono::milliseconds handshake_timeout = std::chrono::seconds(40);
   std::string unix_mode = "0660";                  // of the file of a Unix domain socket, octal
   std::vector<std::string> allowed_origins = {};   // WebSocket only; none: any
   std::uint32_t connect_rate = 0;                  // new connections a second; 0 = any
@@ -227,6 +227,7 @@ struct Mqtt {
   std::uint64_t retain_max_messages = 1'000'000;
   std::uint64_t retain_max_bytes = 1U << 30U;
   SharedSubscriptions shared_subscriptions;
+  bool sparkplug_aware = false;
 
   std::chrono::seconds sys_interval{10};  // between looks at the values under $SYS; 0 = none
 

@@ -26,7 +26,7 @@ tern_library(tern_net
     timer_wheel.cc
     transport_facts.cc
     unix_socket_file.cc
-  DEPS tern_base
+  DEPS tern_base tern_mqtt
   LIBS Threads::Threads)
 
 add_subdirectory(tls)

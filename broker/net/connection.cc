@@ -51,6 +51,12 @@ void Connection::WantFlush() {
   reactor_.touched_.push_back(handle_);
 }
 
+bool Connection::IsRevoked() const {
+  if (facts_ == nullptr || facts_->certificate == nullptr || listener() == nullptr) return false;
+  return std::ranges::any_of(listener()->options().layers,
+                             [this](const PipeLayer* layer) { return layer->IsRevoked(*pipe_); });
+}
+
 void Connection::AppendShared(SharedBytes bytes) {
   if (!MayAppend()) return;
   const std::size_t size = bytes.size();

@@ -65,6 +65,8 @@ class Connection {
   [[nodiscard]] const PeerAddress& peer() const noexcept { return peer_; }
   // Null for a plain connection.
   [[nodiscard]] const TransportFacts* facts() const noexcept { return facts_.get(); }
+  // Whether a CRL that its listener has now revokes the client's certificate.
+  [[nodiscard]] bool IsRevoked() const;
   // Null where no listener accepted it (tests).
   [[nodiscard]] const ListenerState* listener() const noexcept { return ticket_.listener(); }
   // The reactor's time when bytes last arrived (at first: when the connection was made).

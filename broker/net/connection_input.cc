@@ -89,6 +89,7 @@ bool Connection::Succeeded(const IoResult& result) {
       if (result.more || (state_ & kHangUp) != 0) state_ |= kReadable;
       return true;
     case IoStatus::kWouldBlock:
+      if (result.heard) last_read_ms_ = reactor_.now_ms();
       if (result.wait == Readiness::kWritable) {
         state_ |= kReadNeedsWrite;
         WatchWritability();

@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <utility>
@@ -17,7 +18,7 @@ namespace {
 std::unique_ptr<Pipe> MakePipe(int fd, const PeerAddress& peer, const ListenerOptions& options) {
   std::unique_ptr<Pipe> pipe;
   if (options.proxy_protocol) {
-    pipe = std::make_unique<ProxyPipe>(fd, peer, options.proxy_from);
+    pipe = std::make_unique<ProxyPipe>(fd, peer, options.proxy_from, options.proxy_certificate);
   } else {
     pipe = std::make_unique<TcpPipe>(fd);
   }
@@ -38,10 +39,17 @@ class Handshaker::Opening final : private TimerOwner {
         pipe(std::move(the_pipe)),
         peer(from),
         ticket(std::move(the_ticket)),
+        begun_ms(home.now_ms()),
+        heard_ms(begun_ms),
         home_(home),
         deadline_(*this) {
-    home.ArmDeadline(deadline_, home.now_ms() + ticket.listener()->options().handshake_timeout_ms);
+    WakeAt(begun_ms + std::min(timeout_ms(), home.options_.flood_timeout_ms));
   }
+
+  [[nodiscard]] std::uint32_t timeout_ms() const {
+    return ticket.listener()->options().handshake_timeout_ms;
+  }
+  void WakeAt(std::uint64_t due_ms) { home_.ArmDeadline(deadline_, due_ms); }
 
   void Linger(std::uint32_t linger_ms) {
     lingers = true;
@@ -52,6 +60,8 @@ class Handshaker::Opening final : private TimerOwner {
   std::unique_ptr<Pipe> pipe;
   const PeerAddress peer;
   ListenerTicket ticket;
+  const std::uint64_t begun_ms;
+  std::uint64_t heard_ms;
   bool is_polled = false;
   bool polls_writes = false;
   bool lingers = false;  // Counted and logged already; waits for the peer to go.
@@ -59,8 +69,7 @@ class Handshaker::Opening final : private TimerOwner {
  private:
   void OnTimer(Timer& timer, std::uint64_t now_ms) override {
     (void)timer;
-    (void)now_ms;
-    home_.TimedOut(*this);
+    home_.CheckDeadline(*this, now_ms);
   }
 
   Handshaker& home_;
@@ -126,6 +135,7 @@ void Handshaker::EndTurn() {
 
 void Handshaker::Advance(Opening& opening) {
   ++steps_in_turn_;
+  opening.heard_ms = now_ms();
   IoResult result;
   do {
     result = opening.pipe->Open();
@@ -193,9 +203,19 @@ void Handshaker::EndLingering(Opening& opening) {
   openings_.erase(opening.key);
 }
 
-void Handshaker::TimedOut(Opening& opening) {
+void Handshaker::CheckDeadline(Opening& opening, std::uint64_t read_until_ms) {
   if (opening.lingers) return EndLingering(opening);
-  Log(opening, "handshake timed out");
+  constexpr std::uint64_t kFloodCheckMs = 1000;
+  const std::uint64_t due_ms =
+      std::min(opening.heard_ms + opening.timeout_ms(),
+               opening.begun_ms + kTimeoutsPerSlowPeer * opening.timeout_ms());
+  const bool is_due = read_until_ms >= due_ms;
+  const bool is_flooded = load() >= options_.at_once - options_.at_once / 4 ||
+                          opening.ticket.listener()->IsNearlyFull();
+  if (!is_due && !is_flooded) return opening.WakeAt(std::min(due_ms, now_ms() + kFloodCheckMs));
+  Log(opening, is_due ? "handshake timed out"
+                      : "handshake timed out early: node.max_handshakes or the listener's "
+                        "max_connections is nearly reached");
   End(opening, HandshakeEnd::kTimeout);
 }
 

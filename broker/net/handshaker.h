@@ -35,6 +35,8 @@ struct HandshakerOptions {
   LoopOptions loop{.events_per_turn = 16};
   // At once on this handshaker; the acceptor closes what is above it.
   std::uint32_t at_once = 2000;
+  // While three quarters of those are taken, or the listener is nearly full, none may take longer.
+  std::uint32_t flood_timeout_ms = 10'000;
   std::uint32_t lingering = 256;
   std::uint32_t linger_ms = 1000;
   std::uint32_t log_lines_per_second = 20;
@@ -74,7 +76,7 @@ class Handshaker final : public Loop {
   void Opened(Opening& opening);
   [[nodiscard]] bool Admits(const Opening& opening, const PeerAddress& client);
   void Failed(Opening& opening, IoStatus status);
-  void TimedOut(Opening& opening);
+  void CheckDeadline(Opening& opening, std::uint64_t read_until_ms);
   void Linger(Opening& opening);
   void EndLingering(Opening& opening);
   void End(Opening& opening, HandshakeEnd end);

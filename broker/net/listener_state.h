@@ -17,8 +17,12 @@
 #include "broker/net/handler.h"
 #include "broker/net/network.h"
 #include "broker/net/pipe_layer.h"
+#include "broker/net/proxy_header.h"
 
 namespace tern::net {
+
+// While its bytes keep arriving, a handshake or a CONNECT may take this many times its timeout.
+inline constexpr std::uint64_t kTimeoutsPerSlowPeer = 10;
 
 struct ListenerOptions {
   // See ParseBindAddress(). A host name is bound on each of its addresses. "[::]" is IPv6 only.
@@ -35,10 +39,11 @@ struct ListenerOptions {
   // these networks only; anybody else is closed.
   bool proxy_protocol = false;
   std::vector<Network> proxy_from = {};
+  ProxyCertificateRules proxy_certificate = {};
   // Proxies whose clients the WebSocket layer identifies by X-Forwarded-For.
   std::vector<Network> forwarded_for_from = {};
-  // For the PROXY header and the handshakes of all layers together.
-  std::uint32_t handshake_timeout_ms = 10'000;
+  // Of silence during the PROXY header and the handshakes of all layers.
+  std::uint32_t handshake_timeout_ms = 40'000;
   // Permissions of the socket file of a Unix domain socket.
   std::uint32_t unix_mode = 0660;
   // What the configuration calls this kind of listener; for logs.
@@ -73,6 +78,11 @@ class ListenerState {
   // Connections that are open. For the listener and whoever knows that it is there.
   [[nodiscard]] std::uint32_t open() const noexcept {
     return holders_.load(std::memory_order_relaxed) - 1;
+  }
+
+  [[nodiscard]] bool IsNearlyFull() const noexcept {
+    const std::uint32_t max = options_.max_connections;
+    return max != 0 && open() >= max - max / 10;
   }
 
   void CountHandshake(HandshakeEnd end) noexcept {

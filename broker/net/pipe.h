@@ -22,6 +22,8 @@
 
 #include "broker/net/causes.h"
 
+struct ssl_st;
+
 namespace tern::net {
 
 struct TransportFacts;
@@ -46,6 +48,8 @@ struct IoResult {
   // bytes); with kWouldBlock, that a layer has used up what it read and wants another turn. Writes:
   // all was taken, but the layer could not send all of it: wait for writability before writing on.
   bool more = false;
+  // Reads with kWouldBlock: bytes have arrived that a layer cannot decode yet.
+  bool heard = false;
   int error = 0;
   std::size_t bytes = 0;
 };
@@ -84,6 +88,9 @@ class Pipe {
 
   // Why a layer refused the peer, for the log: a static sentence; empty when it did not.
   [[nodiscard]] virtual std::string_view trouble() const { return {}; }
+
+  // OpenSSL's connection, of this layer or one below. Null without TLS.
+  [[nodiscard]] virtual const ssl_st* GetSsl() const { return nullptr; }
 
   // The socket, for readiness only.
   [[nodiscard]] virtual int fd() const = 0;

@@ -16,6 +16,8 @@ class PipeLayer {
  public:
   // Takes `below` over. Null refuses: the connection is closed.
   [[nodiscard]] virtual std::unique_ptr<Pipe> Wrap(std::unique_ptr<Pipe> below) = 0;
+  // Any thread: whether the certificate that an opened pipe was admitted with is revoked by now.
+  [[nodiscard]] virtual bool IsRevoked(const Pipe& /*pipe*/) const { return false; }
 
  protected:
   ~PipeLayer() = default;

@@ -9,6 +9,8 @@
 #include <cstring>
 #include <string>
 
+#include "broker/mqtt/utf8.h"
+
 namespace tern::net {
 namespace {
 
@@ -115,6 +117,38 @@ ProxyHeader ParseVersion1(Bytes bytes) {
   return ParseText(text.substr(kText.size(), end - kText.size()), end + 2);
 }
 
+// The value of the only TLV of that type. Empty if there are several, or if the list is truncated.
+Bytes FindTlv(Bytes list, std::uint8_t type) {
+  Bytes value;
+  int count = 0;
+  while (list.size() >= 3) {
+    const std::size_t size = std::size_t{list[1]} << 8 | list[2];
+    if (size > list.size() - 3) return {};
+    if (list[0] == type && ++count == 1) value = list.subspan(3, size);
+    list = list.subspan(3 + size);
+  }
+  return count == 1 && list.empty() ? value : Bytes();
+}
+
+// PP2_TYPE_SSL: a byte of flags, four with the result of the verification, and further TLVs.
+ProxyHeader AddCertificate(ProxyHeader header, Bytes tlvs) {
+  constexpr std::uint8_t kSslType = 0x20;
+  constexpr std::uint8_t kCommonNameType = 0x22;
+  constexpr unsigned kUsesTls = 0x01;
+  constexpr unsigned kHasCertificate = 0x06;  // on this connection, or in the resumed session
+  const Bytes ssl = FindTlv(tlvs, kSslType);
+  if (ssl.size() < 5 || (ssl[0] & kUsesTls) == 0 || (ssl[0] & kHasCertificate) == 0) return header;
+  header.certificate = ProxyHeader::Certificate::kUnverified;
+  if ((ssl[1] | ssl[2] | ssl[3] | ssl[4]) != 0) return header;
+  header.certificate = ProxyHeader::Certificate::kVerified;
+  const Bytes name = FindTlv(ssl.subspan(5), kCommonNameType);
+  const std::string_view text(reinterpret_cast<const char*>(name.data()), name.size());
+  const auto is_control = [](std::uint8_t c) { return c < 0x20 || c == 0x7f; };
+  if (name.size() <= 1024 && std::ranges::none_of(name, is_control) && mqtt::ValidUtf8(text))
+    header.common_name = text;
+  return header;
+}
+
 ProxyHeader ParseVersion2(Bytes bytes) {
   if (bytes.size() > kSignature.size() && bytes[12] >> 4 != 2) {
     return Malformed("proxy: unsupported version; expected 1 or 2");
@@ -136,18 +170,19 @@ ProxyHeader ParseVersion2(Bytes bytes) {
   // LOCAL: the balancer's own connection, e.g. a health check; what else it says is ignored.
   if (command == 0) return Complete(whole);
   const std::uint8_t* addresses = bytes.data() + kFixedBytes;
+  const Bytes tlvs = bytes.first(whole).subspan(kFixedBytes + kAddressBytes[family]);
   std::uint16_t port = 0;
   switch (family) {
     case 1:
       if (protocol != 1) return Malformed("proxy: transport protocol is not STREAM");
       std::memcpy(&port, addresses + 8, sizeof(port));
-      return Complete(whole, AddressOf(AF_INET, addresses, port));
+      return AddCertificate(Complete(whole, AddressOf(AF_INET, addresses, port)), tlvs);
     case 2:
       if (protocol != 1) return Malformed("proxy: transport protocol is not STREAM");
       std::memcpy(&port, addresses + 32, sizeof(port));
-      return Complete(whole, AddressOf(AF_INET6, addresses, port));
+      return AddCertificate(Complete(whole, AddressOf(AF_INET6, addresses, port)), tlvs);
     case 3:
-      return Complete(whole, PeerAddress::Unix());
+      return AddCertificate(Complete(whole, PeerAddress::Unix()), tlvs);
     default:
       return Complete(whole);
   }

@@ -20,13 +20,24 @@ namespace tern::net {
 
 struct ProxyHeader {
   enum class Status : std::uint8_t { kIncomplete, kComplete, kMalformed };
+  enum class Certificate : std::uint8_t { kNone, kUnverified, kVerified };
 
   Status status = Status::kIncomplete;
   std::size_t bytes = 0;  // kComplete: so long is the header.
   // kComplete: the client. Nothing when the balancer speaks for itself (LOCAL, UNKNOWN) or of a
   // family without addresses: then the connection's own peer counts.
   std::optional<PeerAddress> client;
-  std::string_view fault;  // kMalformed: static text.
+  std::string_view fault;  // kMalformed: a string literal.
+  // What the client has shown to a balancer that ends TLS.
+  Certificate certificate = Certificate::kNone;
+  // kVerified: points into the header. Empty unless there is exactly one that can be a user name.
+  std::string_view common_name;
+};
+
+// How a listener uses that certificate. By default it is ignored.
+struct ProxyCertificateRules {
+  bool is_required : 1 = false;
+  bool names_user : 1 = false;
 };
 
 // A header longer than this, TLVs included, is refused; HAProxy's own stay below 600.

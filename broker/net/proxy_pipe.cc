@@ -10,7 +10,7 @@
 
 namespace tern::net {
 
-IoResult ProxyPipe::Refuse(std::string_view why) noexcept {
+IoResult ProxyPipe::Refuse(const char* why) noexcept {
   trouble_ = why;
   IoResult result;
   result.status = IoStatus::kError;
@@ -37,7 +37,7 @@ IoResult ProxyPipe::Open() {
   const ProxyHeader header = ParseProxyHeader({bytes.data(), static_cast<std::size_t>(n)});
   switch (header.status) {
     case ProxyHeader::Status::kMalformed:
-      return Refuse(header.fault);
+      return Refuse(header.fault.data());
     case ProxyHeader::Status::kIncomplete:
       // The end behind half a header shows as no event of its own kind: peeking sees the same
       // bytes again. The deadline ends that.
@@ -49,12 +49,32 @@ IoResult ProxyPipe::Open() {
   // These bytes are there, so they all come.
   ::recv(fd(), bytes.data(), header.bytes, 0);
   if (header.client) peer_ = *header.client;
-  done_ = true;
+  if (rules_.is_required || rules_.names_user) result = TakeCertificate(header);
+  done_ = result.status == IoStatus::kOk;
   return result;
+}
+
+IoResult ProxyPipe::TakeCertificate(const ProxyHeader& header) {
+  if (header.certificate == ProxyHeader::Certificate::kNone) {
+    if (!rules_.is_required) return {};
+    // The balancer's own health check is not logged.
+    return Refuse(header.client ? "proxy: the header reports no client certificate" : "");
+  }
+  if (header.certificate == ProxyHeader::Certificate::kUnverified) {
+    return Refuse("proxy: the load balancer could not verify the client certificate");
+  }
+  if (!rules_.names_user) return {};
+  if (header.common_name.empty()) {
+    return Refuse(
+        "proxy: the header has no usable common name; HAProxy needs send-proxy-v2-ssl-cn");
+  }
+  user_name_ = std::make_unique<const std::string>(header.common_name);
+  return {};
 }
 
 void ProxyPipe::Describe(TransportFacts& facts) const {
   facts.peer = peer_;
+  if (user_name_ != nullptr) facts.user_name = *user_name_;
 }
 
 }  // namespace tern::net

@@ -5,11 +5,14 @@
 // behind it is read and nothing has to be kept.
 #pragma once
 
+#include <memory>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "broker/net/address.h"
 #include "broker/net/network.h"
+#include "broker/net/proxy_header.h"
 #include "broker/net/tcp_pipe.h"
 
 namespace tern::net {
@@ -17,20 +20,24 @@ namespace tern::net {
 class ProxyPipe final : public TcpPipe {
  public:
   // `from`: the networks that may send a header; outlives the pipe.
-  ProxyPipe(int fd, const PeerAddress& peer, std::span<const Network> from) noexcept
-      : TcpPipe(fd), peer_(peer), trusted_(AnyContains(from, peer)) {}
+  ProxyPipe(int fd, const PeerAddress& peer, std::span<const Network> from,
+            ProxyCertificateRules rules = {}) noexcept
+      : TcpPipe(fd), peer_(peer), rules_(rules), trusted_(AnyContains(from, peer)) {}
 
   IoResult Open() override;
   [[nodiscard]] std::string_view trouble() const override { return trouble_; }
   void Describe(TransportFacts& facts) const override;
 
  private:
-  IoResult Refuse(std::string_view why) noexcept;
+  IoResult Refuse(const char* why) noexcept;
+  IoResult TakeCertificate(const ProxyHeader& header);
 
   PeerAddress peer_;
-  const bool trusted_;
-  bool done_ = false;
-  std::string_view trouble_;
+  const ProxyCertificateRules rules_;
+  const bool trusted_ : 1;
+  bool done_ : 1 = false;
+  const char* trouble_ = "";
+  std::unique_ptr<const std::string> user_name_;
 };
 
 }  // namespace tern::net

@@ -90,6 +90,10 @@ std::vector<net::ListenerOptions> Listeners::Options(
     options.layers = LayersOf(i);
     options.proxy_protocol = listener.proxy_protocol;
     options.proxy_from = NetworksOf(listener.proxy_from);
+    if (!listener.has_tls()) {
+      options.proxy_certificate.is_required = listener.tls.require_client_cert;
+      options.proxy_certificate.names_user = listener.tls.user_name != config::TlsUserName::kNone;
+    }
     options.forwarded_for_from = NetworksOf(listener.forwarded_for_from);
     options.handshake_timeout_ms = static_cast<std::uint32_t>(listener.handshake_timeout.count());
     options.unix_mode = ModeOf(listener.unix_mode);
@@ -125,6 +129,14 @@ std::vector<WatchedFiles*> Listeners::ListWatchedFiles() {
     if (each != nullptr) all.push_back(&each->files());
   }
   return all;
+}
+
+bool Listeners::PollCrlReloads() {
+  std::uint64_t reloads = 0;
+  for (std::size_t i = 0; i < settings_.size(); ++i) {
+    if (tls_[i] != nullptr && !settings_[i].tls.crl.empty()) reloads += tls_layer(i)->reloads();
+  }
+  return std::exchange(crl_reloads_, reloads) != reloads;
 }
 
 void Listeners::RegisterMetrics(admin::Metrics& metrics) const {

@@ -42,6 +42,8 @@ class Listeners {
   [[nodiscard]] bool RejectsAllCertificates(std::size_t listener) const;
 
   [[nodiscard]] std::vector<WatchedFiles*> ListWatchedFiles();
+  // Whether a listener has reloaded its CRLs since the last call.
+  [[nodiscard]] bool PollCrlReloads();
 
  private:
   [[nodiscard]] std::vector<net::PipeLayer*> LayersOf(std::size_t listener) const;
@@ -50,6 +52,7 @@ class Listeners {
   std::vector<std::unique_ptr<CertificateFiles>> tls_;  // By listener; null without TLS.
   std::vector<std::unique_ptr<net::websocket::Layer>>
       websocket_layers_;  // By listener; null without.
+  std::uint64_t crl_reloads_ = 0;
 };
 
 // "mqtts"; "0.0.0.0:8883", "[::1]:8883", "unix:/run/ternmq.sock".

@@ -25,6 +25,10 @@ std::vector<WatchedFiles*> Node::ListWatchedFiles() {
 
 void Node::PollFiles() {
   for (WatchedFiles* files : ListWatchedFiles()) files->Poll();
+  if (!listeners_.PollCrlReloads()) return;
+  for (const auto& each : sessions_) {
+    each->reactor().PostCall([sessions = each.get()] { sessions->RecheckCredentials(); });
+  }
 }
 
 std::uint64_t Node::CountFailedReloads() const {

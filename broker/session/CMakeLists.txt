@@ -22,6 +22,7 @@ tern_library(tern_session
     handoff.cc
     inbound.cc
     inbound_hooks.cc
+    inbound_sparkplug.cc
     inflight.cc
     limit_log.cc
     member_scopes.cc

@@ -34,8 +34,12 @@ constexpr std::uint64_t kSuspendedRecheckMs = 500;
 // the will of one that does not close still goes out.
 constexpr std::uint32_t kHeardAfterCloseMs = 1000;
 
-// A packet up to this size has to be complete within the keep alive.
+// A packet up to this size keeps its connection alive for so long while its bytes arrive.
 constexpr std::size_t kSmallPacketBytes = std::size_t{64} << 10;
+constexpr std::uint32_t kSmallPacketMsMax = 30 * 60'000;
+
+// More connections than this that wait for their CONNACK on one reactor are a flood.
+constexpr std::int64_t kSlowConnectsMax = 256;
 
 // For the log. The network layer calls every refusal a protocol error.
 std::string_view NameCause(net::CloseCause cause, Reason reason, bool accepted) {
@@ -89,8 +93,7 @@ net::InputResult Client::OnBytes(net::Connection& connection, std::span<const st
   if (outbound_.streams() != nullptr) PumpStreams();
   if (bytes.size() + result.next_unit_bytes >= TenantMemory::kWatchedBytesMin) WatchMemory();
   if (state_ == State::kClosed || state_ == State::kEnding) result.consumed = bytes.size();
-  // Keep alive counts whole packets, so that bytes that drip do not hold a connection open. A large
-  // packet may take its time: whoever sends one cannot send a PINGREQ meanwhile.
+  // Keep alive counts bytes, because a client cannot send a PINGREQ in the middle of a packet.
   const bool small_rest =
       result.consumed < bytes.size() && result.next_unit_bytes <= kSmallPacketBytes;
   if (!small_rest) {
@@ -444,8 +447,23 @@ void Client::AnswerCame() {
 
 void Client::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
   (void)timer;
+  if (state_ == State::kNew && ExtendConnectTimeout(now_ms)) return;
   if (!OutOfTime(now_ms)) ArmTimer(now_ms);
   CheckVersionDeadline(now_ms);
+}
+
+bool Client::ExtendConnectTimeout(std::uint64_t now_ms) {
+  const auto timeout_ms = static_cast<std::uint64_t>(sessions_.settings().connect_timeout.count());
+  const std::uint64_t due_ms = std::min(connection_.last_read_ms() + timeout_ms,
+                                        opened_ms() + net::kTimeoutsPerSlowPeer * timeout_ms);
+  const net::ListenerState* const accepted_by = connection_.listener();
+  const bool is_flooded =
+      std::cmp_greater(connection_.reactor().load(),
+                       sessions_.counters().connected.Value() + kSlowConnectsMax) ||
+      (accepted_by != nullptr && accepted_by->IsNearlyFull()) || sessions_.IsMemoryFull();
+  if (now_ms >= due_ms || is_flooded) return false;
+  connection_.reactor().ArmDeadline(timer_, due_ms);
+  return true;
 }
 
 bool Client::OutOfTime(std::uint64_t now_ms) {
@@ -519,7 +537,7 @@ std::uint64_t Client::LastPacketMs() const {
   if (!has_unfinished_) return read_ms;
   // Modulo 49 days, which is far longer than any keep alive.
   const std::uint32_t age_ms = static_cast<std::uint32_t>(read_ms) - unfinished_since_ms_;
-  return read_ms - age_ms;
+  return read_ms - age_ms + std::min(age_ms, kSmallPacketMsMax);
 }
 
 void Client::ArmTimer(std::uint64_t now_ms) {

@@ -354,7 +354,9 @@ class Client final : public net::Handler, private net::TimerOwner {
   void AnswerCame();
   void SendToStoreThatItEnded();
   void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;
-  // When the last whole packet came, as far as keep alive is concerned [MQTT-3.1.2-22].
+  // Rearms the timer, and returns true, if the bytes of a CONNECT are still arriving.
+  [[nodiscard]] bool ExtendConnectTimeout(std::uint64_t now_ms);
+  // When the client was last heard, as far as keep alive is concerned [MQTT-3.1.2-22].
   [[nodiscard]] std::uint64_t LastPacketMs() const;
   void ArmTimer(std::uint64_t now_ms);
   [[nodiscard]] bool OutOfTime(std::uint64_t now_ms);

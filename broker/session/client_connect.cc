@@ -20,6 +20,8 @@ using mqtt::Reason;
 constexpr std::uint64_t kAnswerMsMax = 30'000;
 
 constexpr char kMemoryExhausted[] = "the node's memory budget is exhausted";
+constexpr char kCertificateRevoked[] = "the client's certificate was revoked";
+constexpr char kCrlRule[] = "listeners[].tls.crl";
 
 Will MakeWill(const mqtt::Will& will, Sessions& sessions) {
   mqtt::MessageView message;
@@ -69,6 +71,8 @@ void Client::OnConnect(const mqtt::Frame& frame) {
   if (const auto refusal = Unwelcome()) {
     return Refuse(refusal->reason, refusal->why, refusal->rule);
   }
+  // A reload during the handshake could not yet close this client.
+  if (connection_.IsRevoked()) return Refuse(Reason::kNotAuthorized, kCertificateRevoked, kCrlRule);
   if (terms_.clean_start && sessions_.IsMemoryFull()) return RejectForMemory();
   if (const auto refusal = ChooseClientId(*connect)) {
     return Refuse(refusal->reason, refusal->why, refusal->rule);
@@ -188,6 +192,11 @@ void Client::AccessChanged() {
 }
 
 void Client::CheckStillKnown() {
+  if (!ending() && connection_.IsRevoked()) {
+    sessions_.gate().counters().revoked.Add();
+    return Close(Reason::kNotAuthorized, kCertificateRevoked, net::CloseCause::kRequested,
+                 kCrlRule);
+  }
   if (subject_ == nullptr) return;
   if (state_ == State::kConnected && subject_->identity().expires_at_s != 0) {
     ArmTimer(sessions_.now_ms());  // The wall clock may have been set.

@@ -268,6 +268,8 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
   if (unanswered() != nullptr && unanswered()->size() + 1 >= sessions().settings().publish_window) {
     unanswered()->set_feeds_ephemeral(sessions().publisher().MatchesEphemeral(message.topic));
   }
+  if (sessions().settings().sparkplug_aware) [[unlikely]]
+    RetainSparkplugBirth(message, shared_payload);
   mqtt::MessageView retained = message;  // for the store that retains it
   if (publish.retain) retained.publisher = sessions().gate().PublisherOf(subject);
   UnansweredPublish entry;
@@ -343,14 +345,14 @@ void Inbound::StopAwaitingVersions() {
   MatchDeferred();
 }
 
-void Inbound::PublishRetained(const mqtt::MessageView& message) {
+void Inbound::PublishRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload) {
   if (message.qos == QoS::k0) ++kept().awaited_versions;
   UnansweredPublish entry;
   entry.qos = QoS::k0;
   entry.state = State::kStoring;
-  entry.message = MessageRef(message);
+  entry.message = MessageRef(message, shared_payload);
   const Ticket ticket{connection().handle(), Remember(std::move(entry))};
-  sessions().store().SetRetained(message, {}, ticket);
+  sessions().store().SetRetained(message, shared_payload, ticket);
 }
 
 Publisher::Outcome Inbound::Match(const mqtt::MessageView& message,

@@ -42,8 +42,8 @@ class Inbound {
   // The client is a bridge of this node. It cannot make the remote broker keep to the limits that
   // CONNACK states, so it is slowed down instead of refused, and has no publish rate.
   void ServeBridge(std::uint16_t receive_maximum) { kept().bridge_window = receive_maximum; }
-  // Retains and routes a bridge's own message, on any topic and without an acknowledgement.
-  void PublishRetained(const mqtt::MessageView& message);
+  // Retains and routes the broker's own message, on any topic and without an acknowledgement.
+  void PublishRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload = {});
 
   // A PUBLISH from the client. Returns a refusal when the connection must end.
   [[nodiscard]] std::optional<Refusal> OnPublish(const mqtt::Publish& publish,
@@ -191,6 +191,9 @@ class Inbound {
   // Publishes of QoS > 0 that count against the receive maximum [MQTT-3.3.4-9].
   [[nodiscard]] std::size_t open_publishes() const;
   [[nodiscard]] Origin origin() const;
+
+  // inbound_sparkplug.cc. Does nothing for any other message.
+  void RetainSparkplugBirth(mqtt::MessageView message, const SharedBytes& shared_payload);
 
   // inbound_hooks.cc
   [[nodiscard]] Held& held();

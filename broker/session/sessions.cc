@@ -145,6 +145,10 @@ void Sessions::UseAccess(std::shared_ptr<const auth::AccessSet> access) {
   for (const auto& client : clients_) {
     if (client != nullptr) client->AccessChanged();
   }
+  RecheckCredentials();
+}
+
+void Sessions::RecheckCredentials() {
   still_known_ = 0;
   environment_.reactor.TurnAgain();
 }
@@ -162,8 +166,7 @@ void Sessions::CheckWallClock() {
   Arm(wall_clock_timer_, now_ms() + kWallClockCheckMs);
   if (MeasureWallOffsetMs(now_ms()) - kWallClockCheckMs < wall_offset_ms_) return;
   wall_offset_ms_ = INT64_MAX;
-  still_known_ = 0;
-  environment_.reactor.TurnAgain();
+  RecheckCredentials();
 }
 
 void Sessions::UseRates(const PublishRates& rates) {

@@ -175,6 +175,8 @@ class Sessions final : public net::HandlerFactory,
   // New files that say who may do what: in force for everybody from now on; clients whom they do
   // not know any more are let go in the turns that follow.
   void UseAccess(std::shared_ptr<const auth::AccessSet> access);
+  // Closes, over the next turns, the clients whose credentials or certificates were revoked.
+  void RecheckCredentials();
   // The loop time at which the subject's credentials expire; UINT64_MAX: never. If a step of the
   // wall clock brings that time forward, Client::CheckStillKnown() is called for every client.
   [[nodiscard]] std::uint64_t WatchExpiry(const auth::Subject& subject);

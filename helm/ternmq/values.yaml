@@ -85,6 +85,7 @@ ipv6: false
 #   appProtocol: tcp      the Service port's appProtocol, for service meshes and gateways
 #   internal: true        move it to the ClusterIP Service NAME-internal, so that service.type does not expose it
 #   proxyProtocol: true   require a PROXY header (v1 or v2) from trustedProxies, and reject all other connections
+#                         If they end TLS, config: {tls: {user_name: cn}} takes the client certificate's name from it
 #   forwardedFor: true    ws and wss: take the client's address from the X-Forwarded-For header of trustedProxies
 #   config: {}            further keys of the broker's listener, such as max_connections, tenant or tls.crl
 listeners:

@@ -259,6 +259,14 @@ TEST_F(MosquittoConf, SecuritySettingsAreGlobalOrPerListener) {
   EXPECT_TRUE(each.listeners.at(1).allow_empty_client_id);
 }
 
+TEST_F(MosquittoConf, TranslatesTheSparkplugPlugin) {
+  const std::string path = " /usr/lib/mosquitto_sparkplug_aware.so\nlistener 1\n";
+  EXPECT_TRUE(LoadValid("plugin" + path).mqtt.sparkplug_aware);
+  EXPECT_TRUE(LoadValid("global_plugin" + path).mqtt.sparkplug_aware);
+  EXPECT_TRUE(LoadValid("plugin_load sp" + path + "plugin_use sp\n").mqtt.sparkplug_aware);
+  EXPECT_FALSE(LoadValid("plugin_load sp" + path).mqtt.sparkplug_aware);
+}
+
 TEST_F(MosquittoConf, TranslatesTls) {
   const std::string pair = "certfile /c\nkeyfile k\n";
   const Settings settings = LoadValid(

@@ -50,17 +50,10 @@ class KeepAlive(harness.Case):
         self.assertLess(time.monotonic() - begin, 4.5)
 
     @shows(v3="3.1.2-24", v5="3.1.2-22")
-    def bytes_without_a_whole_packet_do_not_count(self, v):
-        """The limit is about packets: one that comes in single bytes for ten seconds is not waited for."""
+    def silence_in_the_middle_of_a_packet_counts(self, v):
         client = self.connect(v, keep_alive=1)
-        begin = time.monotonic()
-        try:
-            for byte in wire.publish(v, self.topic(), b"x" * 120):
-                client.send(bytes([byte]))
-                time.sleep(0.1)
-        except OSError:
-            pass  # the server has closed
-        self.assertLess(time.monotonic() - begin, 9)
+        client.send(wire.publish(v, self.topic(), b"x" * 120)[:-1])
+        client.expect_closed(timeout=8)
 
     @shows(v3="", v5="")
     def zero_turns_it_off(self, v):

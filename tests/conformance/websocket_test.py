@@ -105,7 +105,7 @@ class WebSocket(harness.Case):
         self.refused(403, fields=["Origin: https://evil.example"])
         self.refused(400, fields=["Host: two"])
         self.assertEqual(self.refused(426, version="8").get("sec-websocket-version"), "13")
-        self.refused(431, fields=["X-Flood: " + "x" * 9000])
+        self.refused(431, fields=["X-Flood: " + "x" * 33000])
         self.refused(431, fields=["X: y"] * 100)
         websocket.connect(self.broker.host, self.broker.port, fields=["Origin: https://good.example"]).close()
         # A client without WebSocket is told at its first byte and can do no harm.

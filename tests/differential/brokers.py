@@ -46,7 +46,7 @@ class Local:
         self._loop = loop
         self._persistent = script.get("settings", {}).get("persistence", False)
         self._nodes = [BrokerProcess(program=program) for _ in range(count)]
-        self._ports = [(free_port(), free_port()) for _ in range(count)]
+        self._ports = [(free_port(), free_port(), free_port()) for _ in range(count)]
         for node, ports, cluster in zip(self._nodes, self._ports, cluster_settings(count) if count > 1 else [{}]):
             node.port, node.admin_port = ports[0], free_port()
             node.config_path = os.path.join(node.folder, "mosquitto.conf")

@@ -2,13 +2,18 @@
 
 import contextlib
 import socket
+import ssl
 import struct
+import time
 import typing
 
 import raw_client as raw
 from raw_client import RawClient
+from support.websocket import WebSocket
 
 from script import LONG_S, MARKERS, SHORT_S
+
+PAUSE_S = 0.001
 
 
 class Message(typing.NamedTuple):
@@ -39,15 +44,23 @@ def make_message(packet):
 
 
 class Client(RawClient):
-    """options: the step that connects it."""
+    """options: the step that connects it. With `slow`, it writes and reads in small pieces, with pauses."""
 
-    def __init__(self, loop, port, client_id, options, seen, **connect):
-        super().__init__(port, options.get("version", 4), client_id, connect=False)
+    def __init__(self, loop, port, client_id, options, seen, tls=False, websocket=False, **connect):
+        super().__init__(port, options.get("version", 4), client_id, connect=False, receive_buffer=options.get("slow") and 2048)
+        if tls:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            self.socket = context.wrap_socket(self.socket)
+        self._stream = self.socket
+        if websocket:
+            self.socket = WebSocket(self.socket)
         self.options, self.seen = options, seen
         self.is_open = True
         self.markers = {}  # the last payload of each marker topic
         self._loop = loop
         self._answers = {}
+        self._is_refused = False
         self._unreleased = set()
         self._close_reason = None
         loop.add(self.socket, self._read)
@@ -57,7 +70,13 @@ class Client(RawClient):
 
     def send(self, data):
         with contextlib.suppress(OSError):
-            super().send(data)
+            while self.options.get("slow") and len(data) > 1:
+                size = len(data) // 3 + 1
+                super().send(data[:size])
+                data = data[size:]
+                time.sleep(PAUSE_S)
+            if data:
+                super().send(data)
 
     def publish_all(self, topic, payloads, qos, **options):
         """Sends them without a pause. Returns the reason codes; none once the connection has ended."""
@@ -84,7 +103,7 @@ class Client(RawClient):
         self.send(last_packet)
         self.seen = []
         with contextlib.suppress(OSError):
-            self.socket.shutdown(socket.SHUT_WR)
+            socket.socket.shutdown(self._stream, socket.SHUT_WR)  # below TLS
         self._loop.wait(lambda: not self.is_open, "the broker to close a connection")
 
     def close(self):
@@ -100,13 +119,23 @@ class Client(RawClient):
         return self._answers.pop(packet_id, None)
 
     def _read(self):
+        self._read_once()
+        # What a layer has buffered wakes no poll.
+        layers = [layer for layer in (self.socket, self._stream) if hasattr(layer, "pending")]
+        while self.is_open and not self._is_refused and any(layer.pending() for layer in layers):
+            self._read_once()
+
+    def _read_once(self):
         data = b""
-        with contextlib.suppress(ConnectionError):
-            data = self.socket.recv(65536)
+        if self.options.get("slow"):
+            time.sleep(PAUSE_S)
+        with contextlib.suppress(ConnectionError, ssl.SSLError):
+            data = self.socket.recv(100 if self.options.get("slow") else 65536)
         self._buffer += data
         while packet := self._take():
             self._handle(packet)
             if packet.kind == raw.CONNACK and packet.reason:
+                self._is_refused = True
                 return
         if not data:
             self.seen.append(Answer("closed", self._close_reason))

@@ -8,6 +8,7 @@ import json
 import os
 import socket
 
+from support.certificates import Authority
 from support.mosquitto import bridge_config
 
 from script import MARKERS, OBSERVER, PASSWORD, USERS
@@ -72,6 +73,12 @@ def make_configuration(script, folder, data_dir, ports, line_port):
         # With per_listener_settings, the second listener is otherwise open. Without, Mosquitto refuses the repetition.
         repeated = security if keys.pop("same_files", False) else ["allow_anonymous true"] if per_listener else []
         lines += [f"listener {ports[1]} 127.0.0.1", *repeated, *format_keys(keys)]
+    if "transport" in script:
+        lines += [f"listener {ports[2]} 127.0.0.1", "socket_domain ipv4", *(security if per_listener else [])]
+        if script["transport"].get("websocket"):
+            lines.append("protocol websockets")
+        if script["transport"].get("tls"):
+            lines += format_keys(dict(zip(("certfile", "keyfile"), Authority(folder).issue("server", "localhost"))))
     for number, bridge in enumerate(script.get("bridges", [])):
         keys = {key: value for key, value in bridge.items() if key not in ("name", "topics")}
         markers = [f"{MARKERS}local/{number} out 2", f"{MARKERS}remote/{number} in 2"]

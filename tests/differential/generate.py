@@ -7,6 +7,9 @@ from support.mosquitto import VERSION
 from script import LONG_S, SHORT_S, USERS, get_side
 
 TOPICS = ["a", "a/x", "a/y", "a/x/z", "a//x", "b/x", "b/y", "b/é x", "$data/x", "dev/c1", "dev/alice"]
+ODD_TOPICS = ["a/ ", "a/", "/x", "a/\ufeffx", "a/\U0001f600", "a/e\u0301", "a/\u2028", "a/\xa0", "a/%c", "a/$x", "a/\\\"'*", "A/X"]
+# Lower seeds, which ctest runs, have only fast TCP clients and plain topics.
+FIRST_DEVICE_SEED = 1000
 FILTERS = ["#", "a/#", "a/+", "a/x", "a/x/#", "+/x", "+/+", "b/#", "b/x", "+", "a/+/x", "$data/#", "dev/#"]
 ACL_FILTERS = ["#", "#", "a/#", "a/#", "a/+", "a/x", "b/#", "+/x", "$data/#", "dev/#"]
 LIMIT = 400  # of sizes; messages are far below or far above it
@@ -267,5 +270,24 @@ class Generator:
         return step
 
 
+def add_devices(script, chooser):
+    """Moves c2 to TLS or WebSocket, slows a client down, and gives some messages odd topics."""
+    transport = {key: True for key in ("tls", "websocket") if chooser.random() < 0.4}
+    if transport:
+        script["transport"] = transport
+    slow, odd = chooser.choice(["c1", "c2", "c2", None]), chooser.sample(ODD_TOPICS, 2)
+    for step in script["steps"]:
+        if step["do"] == "connect":
+            if transport and step["client"] == "c2":
+                step["transport"] = True
+            if step["client"] == slow:
+                step["slow"] = True
+        elif step["do"] == "publish" and chooser.random() < 0.15:
+            step["topic"] = chooser.choice(odd)
+
+
 def generate(seed):
-    return Generator(seed).make_script()
+    script = Generator(seed).make_script()
+    if seed >= FIRST_DEVICE_SEED:
+        add_devices(script, random.Random(f"devices {seed}"))
+    return script

@@ -73,10 +73,13 @@ class Player:
         will = step.get("will") and {**step["will"], "payload": f"{name}:{self._number}:will",
                                      "props": convert_properties(step["will"].get("properties", {}))}
         port = broker.get_port(self._number, step.get("listener", 0) if "listener" in self._script else 0)
+        transport = self._script.get("transport", {}) if step.get("transport") else {}
+        if transport:
+            port = broker.get_port(self._number, 2)
         old = self._world.clients.get(name)
         seen = self._get_seen(name)
         client = self._world.connect(port, name, step, seen, clean=not step.get("resume"), keepalive=step.get("keepalive", 600),
-                                     props=step.get("properties"), will=will, username=step.get("user"),
+                                     props=step.get("properties"), will=will, username=step.get("user"), **transport,
                                      password=step.get("password", PASSWORD) if "user" in step else None)
         connack = client.connack
         if connack is None or connack.reason:

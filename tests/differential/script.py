@@ -5,6 +5,7 @@ part can be removed.
 
     settings   general keys of mosquitto.conf
     listener   keys of a second listener
+    transport  whether a third listener, for steps that connect with `transport`, has `tls` and `websocket`
     passwords  whether there is a password file, with USERS and PASSWORD
     acl        lines of the ACL file
     dynsec     the file of the dynamic security plugin, without passwords

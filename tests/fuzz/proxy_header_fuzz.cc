@@ -18,6 +18,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     Expect(whole.bytes <= size, "a header is not longer than the bytes");
     if (whole.client) Expect(!whole.client->ToString().empty(), "a client has a text");
   }
+  for (const char c : whole.common_name) {
+    Expect(whole.certificate == ProxyHeader::Certificate::kVerified, "a name is verified");
+    Expect(static_cast<unsigned char>(c) >= 0x20, "a name has no control character");
+  }
   bool decided = false;
   for (std::size_t n = 0; n <= size && n <= 600; ++n) {
     const ProxyHeader part = ParseProxyHeader({data, n});
@@ -29,6 +33,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     Expect(part.status == whole.status, "more bytes change nothing");
     if (part.status == ProxyHeader::Status::kComplete) {
       Expect(part.bytes == whole.bytes && part.bytes <= n, "the length is that of the header");
+      Expect(part.certificate == whole.certificate && part.common_name == whole.common_name,
+             "the certificate comes from the header alone");
     }
   }
   return 0;

@@ -42,16 +42,16 @@ class Times(LimitTest):
             client.publish("l/alive", b"x")
         self.assertEqual(client.ping(), [])
 
-    def test_connect_timeout_is_not_prolonged_by_single_bytes(self):
-        self.start({"mqtt.connect_timeout": "500ms"})
+    def test_single_bytes_prolong_the_connect_timeout_only_tenfold(self):
+        self.start({"mqtt.connect_timeout": "200ms"})
         client = self.client(connect=False)
         begin = time.monotonic()
         with self.assertRaises((OSError, Closed)):
-            for byte in connect_packet("x" * 100, 5):
+            for byte in connect_packet("x" * 200, 5):
                 client.send(bytes([byte]))
                 time.sleep(0.05)
             client.receive()
-        self.assertLess(time.monotonic() - begin, 3)
+        self.assertLess(time.monotonic() - begin, 4.5)
 
 
 @ternmq_only

@@ -2,6 +2,7 @@
 domain socket."""
 
 import os
+import pathlib
 import re
 import shutil
 import socket
@@ -25,6 +26,7 @@ MORE
 auth: {allow_anonymous: true}
 admin: {http: "127.0.0.1:{admin_port}"}
 """
+PROXIED = 'bind: "127.0.0.1:0", proxy_protocol: true, proxy_from: [127.0.0.0/8]'
 SIGNATURE = b"\r\n\r\n\0\r\nQUIT\n"
 # shutil.which() as a user: not everybody's PATH has sbin.
 HAPROXY = shutil.which("haproxy") or shutil.which("haproxy", path="/usr/sbin")
@@ -70,6 +72,29 @@ class ProxyTest(OwnBrokerTest):
         pattern = re.compile(rf"client disconnected client={client} peer=(\S+)")
         wait_for(lambda: pattern.search(broker.log()), f"the end of {client} in the log")
         return pattern.search(broker.log()).group(1)
+
+    def user_of(self, broker, client):
+        line = wait_for(lambda: re.search(rf"client disconnected client={client} .*", broker.log()), f"the end of {client}")[0]
+        return "".join(re.findall(r" user=(\S+)", line))
+
+
+@ternmq_only
+class CertificateInHeader(ProxyTest):
+    def test_only_one_verified_and_plain_name_is_an_identity(self):
+        def make_header(*names, flags=7, verify=0, cut=0):
+            value = struct.pack("!BI", flags, verify) + b"".join(struct.pack("!BH", 0x22, len(name)) + name for name in names)
+            rest = socket.inet_aton("192.0.2.1") + bytes(8) + struct.pack("!BH", 0x20, len(value) + cut) + value
+            return SIGNATURE + struct.pack("!BBH", 0x21, 0x11, len(rest)) + rest
+
+        broker = self.serve(PROXIED + ", tls: {require_client_cert: true, user_name: cn}", PROXIED + ", tls: {user_name: cn}", PROXIED)
+        for users, headers in (
+                (["ann", "ann", ""], [make_header(b"ann"), make_header(b"ann", flags=5)]),
+                ([None, "", ""], [make_header(b"ann", flags=1), make_header(b"ann", cut=1), b"PROXY UNKNOWN\r\n"]),
+                ([None, None, ""], [make_header(b"ann", verify=1), make_header(), make_header(b"ann", b"bob"),
+                                    make_header(b"ann\0x"), make_header(b"\xff")])):
+            for header in headers:
+                clients = [self.connect(port, header) for port in self.ports]
+                self.assertEqual([client and self.user_of(broker, client) for client in clients], users, header)
 
 
 def websocket(sock, path="/mqtt"):
@@ -210,6 +235,26 @@ class BehindHaproxy(ProxyTest):
         self.assertNotIn("connection rejected during handshake", broker.log())
         # Nothing but the clients.
         self.assertEqual(broker.log().count("client disconnected client="), len(fronts), broker.log())
+
+    def test_the_example_passes_the_name_of_the_client_certificate(self):
+        authority, folder, front = Authority(self.folder), pathlib.Path(self.folder), free_port()
+        (folder / "server.pem").write_text("".join(pathlib.Path(one).read_text() for one in authority.issue("server", "localhost")))
+        broker = self.serve(PROXIED + ", allow_anonymous: false, tls: {require_client_cert: true, user_name: cn}")
+        examples = pathlib.Path(__file__).resolve().parents[2] / "deploy/proxy"
+        text = (examples / "haproxy.cfg").read_text() + (examples / "haproxy-mtls.cfg").read_text()
+        for old, new in (("0.0.0.0:1883", f"127.0.0.1:{free_port()}"), ("0.0.0.0:8883", f"127.0.0.1:{front}"),
+                         (r"tern-\d:\d+", self.addresses[0]), ("port 8080", f"port {broker.admin_port}"),
+                         ("/etc/haproxy", self.folder), ("maxconn 100000", "maxconn 100"), ("fall 2", "fall 30"),
+                         ("parse-resolv-conf", ""), (" resolvers system", "")):
+            text = re.sub(old, new, text)
+        (folder / "haproxy.cfg").write_text(text)
+        context = ssl.create_default_context(cafile=authority.cert)
+        context.load_cert_chain(*authority.issue("device", "device-1"))
+        with Program([HAPROXY, "-db", "-f", str(folder / "haproxy.cfg")]) as haproxy:
+            wait_for(lambda: self.listens(front) or haproxy.process.poll() is not None, "haproxy to listen")
+            self.assertIsNone(haproxy.process.poll(), bytes(haproxy.errors))
+            client = self.connect(front, wrap=lambda sock: self.enterContext(context.wrap_socket(sock, server_hostname="localhost")))
+            self.assertEqual(self.user_of(broker, client), "device-1")
 
     @staticmethod
     def listens(port):

@@ -15,7 +15,7 @@ import unittest
 import paho.mqtt.client as paho
 
 from harness import OwnBrokerTest, main, needs, run, ternmq_only, wait_for
-from raw_client import DISCONNECT, RawClient, connect_packet, packet, unique
+from raw_client import DISCONNECT, RawClient, connect_packet, packet, publish_packet, unique
 from support.broker_process import SLOWNESS
 from support.certificates import Authority
 from support.programs import Program
@@ -375,6 +375,22 @@ class Resumption(TlsTest):
         self.serve(keys)
         self.expect_resumed(False, True)
 
+    def test_a_device_without_tickets_resumes_by_session_id_until_it_is_revoked(self):
+        device = self.authority.issue("device", "device-1")
+        for keys in ("", f"client_ca: {self.authority.cert}, crl: {self.authority.write_crl()}, user_name: cn"):
+            broker = self.serve(self.server_keys(keys))
+            self.create_devices(device)
+            context = next(iter(self.sessions))
+            context.options |= ssl.OP_NO_TICKET
+            for resumed in (False, True, True):
+                self.assertEqual(self.reconnect(context), resumed)
+                wait_for(lambda: broker.metric("ternmq_connections") == 0, "the connection to end")
+        wait_for(lambda: len(re.findall("client disconnected .*user=device-1", broker.log())) == 3, "the user of each connection")
+        self.authority.revoke(device[0])
+        self.authority.write_crl()
+        self.await_reloads(broker, 1)
+        self.assertRaises(OSError, self.reconnect, context)
+
     def test_with_a_secret_a_certificate_resumes_on_another_node_until_it_is_revoked(self):
         device = self.authority.issue("device", "device-1")
         self.create_devices(device)
@@ -395,6 +411,64 @@ class Resumption(TlsTest):
         for context in self.sessions:
             self.assertRaises(OSError, self.reconnect, context)
         self.refused(broker, "certificate revoked")
+
+
+@ternmq_only
+class Devices(TlsTest):
+    def serve_wss(self, keys):
+        broker = self.start(config_text=CONFIG.replace("auth:", f'  - {{type: wss, bind: "127.0.0.1:0", {keys}}}\nauth:', 1))
+        self.port = wait_for(lambda: re.search(r"listening type=wss address=127.0.0.1:(\d+)", broker.log()), "its port")[1]
+        return broker
+
+    def open_wss(self, credential=None, **handshake):
+        plain = socket.create_connection(("127.0.0.1", self.port), timeout=30 * SLOWNESS)
+        return WebSocket(self.enterContext(self.context(credential).wrap_socket(plain, server_hostname="localhost")), **handshake)
+
+    def test_revoking_a_certificate_or_its_ca_ends_only_their_connections(self):
+        stolen, good = self.authority.issue("stolen", "stolen"), self.authority.issue("good", "good")
+        keys = self.server_keys(f"client_ca: {self.authority.cert}, crl: {self.authority.write_crl()}")
+        broker = self.serve_wss(f"tls: {{{keys}}}")
+        clients = [self.open_wss(credential) for credential in (stolen, good, None)]
+        for client in clients:
+            client.sendall(connect_packet(unique(), 5))
+            self.assertEqual(client.recv()[3], 0)
+        for certificate in (stolen[0], self.authority.cert):
+            self.authority.revoke(certificate)
+            self.authority.write_crl()
+            self.assertEqual(clients.pop(0).recv()[:3:2], b"\xe0\x87")
+            for client in clients:
+                client.sendall(b"\xc0\x00")
+                self.assertEqual(client.recv(), b"\xd0\x00")
+        self.assertEqual(broker.metric("ternmq_auth_revoked_total"), 2)
+
+    def test_a_browser_may_send_large_cookies(self):
+        self.serve_wss(f"tls: {{{self.server_keys()}}}")
+        self.assertEqual(self.open_wss(fields=["Cookie: login=" + "x" * 30000]).protocol, "mqtt")
+
+    def test_a_record_that_outlasts_each_timeout_is_not_cut_off(self):
+        listener = f'  - {{type: mqtts, bind: "127.0.0.1:0", handshake_timeout: 1500ms, tls: {{{self.server_keys()}}}}}\n'
+        broker = self.start(config_text=CONFIG.replace("auth:", listener + "mqtt: {connect_timeout: 1500ms}\nauth:", 1))
+        port = wait_for(lambda: re.search(r"listening type=mqtts address=127.0.0.1:(\d+)", broker.log()), "its port")[1]
+        incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        tls = self.context().wrap_bio(incoming, outgoing, server_hostname="localhost")
+        plain = self.enterContext(socket.create_connection(("127.0.0.1", port), timeout=30 * SLOWNESS))
+
+        def run_slowly(step):
+            while True:
+                try:
+                    return step()
+                except ssl.SSLWantReadError:
+                    for pieces in range(18 if outgoing.pending else 0, 0, -1):
+                        time.sleep(0.1)  # the time is the subject
+                        plain.sendall(outgoing.read(outgoing.pending // pieces))
+                    self.assertTrue(incoming.write(plain.recv(65536)), "the broker has closed the connection")
+
+        run_slowly(tls.do_handshake)
+        plain.sendall(outgoing.read())
+        tls.write(connect_packet("modem", 4, keepalive=1))
+        self.assertEqual(run_slowly(tls.read), b"\x20\x02\x00\x00")
+        tls.write(publish_packet("camera", bytes(9000), 1, 7, version=4))
+        self.assertEqual(run_slowly(tls.read), b"\x40\x02\x00\x07")
 
 
 @ternmq_only

@@ -88,7 +88,7 @@ class HandshakerTest : public ::testing::Test {
 
   GreetedService service_;
   Reactor reactor_{0, SoonOver()};
-  Handshaker handshaker_{0, {&reactor_}};
+  Handshaker handshaker_{0, {&reactor_}, {.at_once = 100, .flood_timeout_ms = 200}};
   Acceptor acceptor_{{&reactor_}, {}, {&handshaker_}};
   std::uint16_t port_ = 0;
 };
@@ -147,6 +147,25 @@ TEST_F(HandshakerTest, HealthChecksAreCountedAsSilent) {
   EXPECT_TRUE(Until([&] { return ends(HandshakeEnd::kSilent) == 40; }));
   EXPECT_EQ(ends(HandshakeEnd::kFailed), 0U);
   EXPECT_TRUE(service_.peers().empty());
+}
+
+TEST_F(HandshakerTest, AFloodShortensTheTimeoutUntilThereIsRoomAgain) {
+  Start();
+  std::vector<TestSocket> silent;
+  silent.reserve(80);
+  for (int i = 0; i < 80; ++i) silent.push_back(TestSocket::ConnectTo(port_));
+  EXPECT_TRUE(Until([&] { return ends(HandshakeEnd::kTimeout) == 6 && handshaker_.load() == 74; }));
+}
+
+TEST_F(HandshakerTest, BytesProlongTheTimeoutOnlyTenfold) {
+  Start("127.0.0.0/8", 100);
+  TestSocket socket = TestSocket::ConnectTo(port_);
+  socket.Send(std::string_view("\r\n\r\n\0\r\nQUIT\n\x21\x11\x0f\x00", 16));
+  for (int i = 0; i < 1000 && ends(HandshakeEnd::kTimeout) == 0; ++i) {
+    socket.Send("x");
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  EXPECT_EQ(ends(HandshakeEnd::kTimeout), 1U);
 }
 
 TEST_F(HandshakerTest, HalfAHeaderEndsAtTheDeadline) {

@@ -162,6 +162,25 @@ TEST(Limits, ConnectTimeoutEndsAConnectionThatSaysNothing) {
   EXPECT_EQ(rig.counters().connect_timeouts.Value(), 1u);
 }
 
+TEST(Limits, ASlowConnectGetsMoreTimeExceptInAFlood) {
+  config::Mqtt settings;
+  settings.connect_timeout = seconds(5);
+  Rig rig({.settings = settings});
+  Peer& slow = rig.Open();
+  slow.SendBytes("\x10\x40");
+  const auto drip = [&] {
+    for (int i = 0; i < 12 && !slow.closed(); ++i) {
+      slow.SendBytes("x");
+      rig.Pass(seconds(1));
+    }
+  };
+  drip();
+  EXPECT_FALSE(slow.closed());
+  for (int i = 0; i < 260; ++i) rig.Open();
+  drip();
+  EXPECT_TRUE(slow.closed());
+}
+
 TEST(Limits, ProgressTimeoutEndsAClientThatAcknowledgesNothing) {
   config::Mqtt settings;
   settings.progress_timeout = seconds(20);

@@ -179,15 +179,17 @@ TEST_F(WillTest, KeepAliveThatRunsOutPublishesIt_MQTT_3_1_2_22) {
   EXPECT_EQ(peer.TakeDisconnect(), mqtt::Reason::kKeepAliveTimeout);
 }
 
-TEST_F(WillTest, BytesOfAnUnfinishedPacketDoNotKeepAlive_MQTT_3_1_2_22) {
+TEST_F(WillTest, BytesOfAnUnfinishedPacketKeepAliveForHalfAnHour_MQTT_3_1_2_22) {
   auto connect = WithWill(0, 0);
-  connect.keep_alive_s = 10;
+  connect.keep_alive_s = 60;
   Peer& peer = rig_.Connect(connect);
   peer.SendBytes(std::string("\x30\x40", 2));
-  for (int i = 0; i < 16; ++i) {
-    rig_.Pass(seconds(1));
+  for (int i = 0; i < 31; ++i) {
+    rig_.Pass(seconds(60));
     peer.SendBytes("x");
   }
+  EXPECT_FALSE(peer.closed());
+  rig_.Pass(seconds(40));
   EXPECT_EQ(peer.TakeDisconnect(), mqtt::Reason::kKeepAliveTimeout);
   EXPECT_EQ(Wills(), 1u);
 }

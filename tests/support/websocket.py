@@ -112,6 +112,9 @@ class WebSocket:
             if opcode not in (BINARY, PING):
                 raise AssertionError(f"the server sent a frame with opcode {opcode:#x}")
 
+    def pending(self):
+        return len(self._in)
+
     def settimeout(self, seconds):
         self.sock.settimeout(seconds)
 

@@ -21,6 +21,8 @@ namespace {
 // TLS 1.2 with forward secrecy and authenticated encryption.
 constexpr std::string_view kCiphers = "ECDHE+AESGCM:ECDHE+CHACHA20";
 constexpr unsigned char kSessionIdContext[] = "ternmq";
+constexpr long kCachedSessionsMax = 10'000;
+constexpr std::int64_t kCachedSessionSeconds = 86'400;
 
 int NumberOf(Version version) {
   return version == Version::k12 ? TLS1_2_VERSION : TLS1_3_VERSION;
@@ -262,7 +264,12 @@ class ContextSet::Loader {
     if (!SetCiphers(context) || !SetVerification(context)) return nullptr;
     SetPsk(context);
     SSL_CTX_set_session_id_context(context, kSessionIdContext, sizeof(kSessionIdContext) - 1);
-    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+    // With pre-shared keys, TlsPipe learns the identity only in a full handshake.
+    SSL_CTX_set_session_cache_mode(context,
+                                   options_.psk_file.empty()
+                                       ? SSL_SESS_CACHE_SERVER | SSL_SESS_CACHE_NO_INTERNAL_STORE
+                                       : SSL_SESS_CACHE_OFF);
+    SSL_CTX_sess_set_cache_size(context, kCachedSessionsMax);
     set_.contexts_.push_back({std::move(made), {}});
     return &set_.contexts_.back();
   }
@@ -371,12 +378,76 @@ class ContextSet::Loader {
   Complaints& complaints_;
   std::vector<KeyPtr> keys_;
   std::vector<X509Ptr> intermediates_;
-  std::vector<X509Ptr> authorities_;
-  std::vector<CrlPtr> crls_;
+  std::vector<X509Ptr>& authorities_ = set_.authorities_;
+  std::vector<CrlPtr>& crls_ = set_.crls_;
 };
 
 ContextSet::ContextSet() = default;
-ContextSet::~ContextSet() = default;
+
+// Connections keep the context alive, but none needs its cache.
+ContextSet::~ContextSet() {
+  if (contexts_.empty()) return;
+#if OPENSSL_VERSION_PREREQ(3, 4)
+  SSL_CTX_flush_sessions_ex(first(), 0);
+#else
+  SSL_CTX_flush_sessions(first(), 0);
+#endif
+}
+
+void ContextSet::CacheSession(const SSL* ssl) const {
+  SSL_SESSION* const session = SSL_get_session(ssl);
+  unsigned id_bytes = 0;
+  SSL_SESSION_get_id(session, &id_bytes);
+  if (SSL_version(ssl) >= TLS1_3_VERSION || id_bytes == 0 ||
+      SSL_CTX_get_session_cache_mode(first()) == SSL_SESS_CACHE_OFF) {
+    return;
+  }
+  // A resumed certificate is not verified again.
+  const std::int64_t now = std::time(nullptr);
+  std::int64_t deadline = std::min(now + kCachedSessionSeconds, FindNextCrlChange(crls_, now));
+  const STACK_OF(X509)* chain = SSL_get0_verified_chain(ssl);
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    deadline = std::min(deadline, NotAfter(sk_X509_value(chain, i)));
+  }
+  if (deadline <= now) return;
+  SSL_SESSION_set_timeout(session, deadline - now);
+  SSL_CTX_add_session(first(), session);
+}
+
+bool ContextSet::IsRevoked(const SSL* ssl) const {
+  X509* const leaf = ssl == nullptr ? nullptr : SSL_get0_peer_certificate(ssl);
+  if (leaf == nullptr || crls_.empty()) return false;
+  const auto is_listed = [this](X509* certificate) {
+    return std::ranges::any_of(crls_, [certificate](const CrlPtr& crl) {
+      X509_REVOKED* entry = nullptr;
+      return X509_CRL_get0_by_cert(crl.get(), &entry, certificate) == 1;
+    });
+  };
+  STACK_OF(X509)* const sent = SSL_get_peer_cert_chain(ssl);
+  const STACK_OF(X509)* const verified = SSL_get0_verified_chain(ssl);  // null if resumed
+  const STACK_OF(X509)* const chain = verified != nullptr ? verified : sent;
+  bool is_suspect = is_listed(leaf);
+  for (int i = 0; i < sk_X509_num(chain); ++i) is_suspect |= is_listed(sk_X509_value(chain, i));
+  if (verified == nullptr)
+    is_suspect |=
+        std::ranges::any_of(authorities_, is_listed, [](const X509Ptr& ca) { return ca.get(); });
+  if (!is_suspect) return false;
+  // Verification costs far more, but tells CAs of one name apart. A leaf that is not listed
+  // fails only for a revoked CA, because a ticket lacks the intermediates.
+  const std::unique_ptr<X509_STORE_CTX, FreeWith<&X509_STORE_CTX_free>> check(X509_STORE_CTX_new());
+  if (check == nullptr ||
+      X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(first()), leaf, sent) != 1) {
+    return true;
+  }
+  if (!is_listed(leaf)) {
+    X509_STORE_CTX_set_verify_cb(check.get(), [](int, X509_STORE_CTX* step) {
+      return X509_STORE_CTX_get_error(step) == X509_V_ERR_CERT_REVOKED ? 0 : 1;
+    });
+  }
+  const bool is_revoked = X509_verify_cert(check.get()) != 1;
+  ERR_clear_error();
+  return is_revoked;
+}
 
 std::shared_ptr<const ContextSet> ContextSet::Load(const Options& options, Complaints& complaints) {
   std::shared_ptr<ContextSet> set(new ContextSet());

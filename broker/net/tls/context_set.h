@@ -42,6 +42,11 @@ class ContextSet {
   [[nodiscard]] std::int64_t not_after() const noexcept { return not_after_; }
   [[nodiscard]] const ValiditiesBySetting& validities() const noexcept { return validities_; }
 
+  // After a full handshake: lets a TLS 1.2 client that got no ticket resume by its session ID.
+  void CacheSession(const SSL* ssl) const;
+  // Whether these CRLs revoke the client of a connection, which an older set may have admitted.
+  [[nodiscard]] bool IsRevoked(const SSL* ssl) const;
+
  private:
   struct Context {
     ContextPtr context;
@@ -53,6 +58,8 @@ class ContextSet {
 
   std::vector<Context> contexts_;
   std::unique_ptr<const SessionTickets> tickets_;  // Null if the listener issues none.
+  std::vector<X509Ptr> authorities_;
+  std::vector<CrlPtr> crls_;
   PskKeys psk_keys_;
   bool psk_user_name_ = true;
   std::int64_t not_after_ = 0;

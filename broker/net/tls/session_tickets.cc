@@ -77,20 +77,6 @@ std::optional<std::string> EncodeTicketPolicy(const Options& options,
   return policy;
 }
 
-// The first time after `now` at which a CRL expires or takes effect.
-std::int64_t FindNextCrlChange(std::span<const CrlPtr> crls, std::int64_t now) {
-  std::int64_t next = std::numeric_limits<std::int64_t>::max();
-  for (const CrlPtr& crl : crls) {
-    for (const ASN1_TIME* time :
-         {X509_CRL_get0_lastUpdate(crl.get()), X509_CRL_get0_nextUpdate(crl.get())}) {
-      std::tm parts{};
-      if (time == nullptr || ASN1_TIME_to_tm(time, &parts) != 1) continue;
-      if (const std::int64_t at = ::timegm(&parts); at > now) next = std::min(next, at);
-    }
-  }
-  return next;
-}
-
 std::int64_t ReadTicketNumber(const void* bytes) {
   std::uint64_t number = 0;
   std::memcpy(&number, bytes, sizeof(number));
@@ -112,6 +98,19 @@ int BindSessionToServerName(SSL* ssl, int* alert, void*) {
 }
 
 }  // namespace
+
+std::int64_t FindNextCrlChange(std::span<const CrlPtr> crls, std::int64_t now) {
+  std::int64_t next = std::numeric_limits<std::int64_t>::max();
+  for (const CrlPtr& crl : crls) {
+    for (const ASN1_TIME* time :
+         {X509_CRL_get0_lastUpdate(crl.get()), X509_CRL_get0_nextUpdate(crl.get())}) {
+      std::tm parts{};
+      if (time == nullptr || ASN1_TIME_to_tm(time, &parts) != 1) continue;
+      if (const std::int64_t at = ::timegm(&parts); at > now) next = std::min(next, at);
+    }
+  }
+  return next;
+}
 
 std::unique_ptr<const SessionTickets> SessionTickets::Load(const Options& options,
                                                            const Files& files,

@@ -19,6 +19,9 @@
 
 namespace tern::tls {
 
+// The first time after `now` at which a CRL expires or takes effect.
+[[nodiscard]] std::int64_t FindNextCrlChange(std::span<const CrlPtr> crls, std::int64_t now);
+
 class SessionTickets {
  public:
   // The parsed files of the listener.

@@ -26,6 +26,9 @@ class TlsLayer final : public net::PipeLayer, private HandshakeObserver {
   TlsLayer(Options options, Complaints& complaints);
 
   std::unique_ptr<net::Pipe> Wrap(std::unique_ptr<net::Pipe> below) override;
+  [[nodiscard]] bool IsRevoked(const net::Pipe& pipe) const override {
+    return Current()->IsRevoked(pipe.GetSsl());
+  }
 
   // Loads a new set from the same files. With problems the old one stays in force; false then.
   bool Reload(Complaints& complaints);

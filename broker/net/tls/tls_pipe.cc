@@ -4,6 +4,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <ctime>
 #include <utility>
 
 #include "broker/net/tls/certificate.h"
@@ -19,6 +20,15 @@ using net::Readiness;
 namespace {
 
 constexpr std::size_t kRecordBytes = SSL3_RT_MAX_PLAIN_LENGTH;
+// With the overhead of any cipher, such a record fits the 4 KiB buffer of a small device.
+constexpr std::size_t kSmallRecordBytes = 4000;
+// The records of this much plaintext share one system call.
+constexpr std::size_t kRecordBatchBytes = 8 * kSmallRecordBytes;
+// A peer that takes so many in a second (8 MB, more than a socket buffers) gets full-size records.
+constexpr std::uint8_t kBatchesOfFastPeer = 255;
+
+// Where OpenSSL's records go during TlsPipe::Write().
+thread_local std::string* record_batch = nullptr;
 
 // ERR_clear_error() resets every slot of the queue, even if it is empty.
 void ClearErrorQueue() {
@@ -40,19 +50,19 @@ class Gather {
 
   // The bytes that come next, without taking them; empty at the end. Valid until the next call on
   // this thread.
-  std::span<const std::uint8_t> Next() {
+  std::span<const std::uint8_t> Next(std::size_t bytes_max) {
     SkipEmpty();
     if (at_ == entries_.size()) return {};
     const std::span<const std::uint8_t> first = Piece(at_).subspan(offset_);
-    if (first.size() >= kRecordBytes || at_ + 1 == entries_.size()) {
-      return first.first(std::min(first.size(), kRecordBytes));
+    if (first.size() >= bytes_max || at_ + 1 == entries_.size()) {
+      return first.first(std::min(first.size(), bytes_max));
     }
     thread_local std::array<std::uint8_t, kRecordBytes> record;
     std::size_t size = 0;
     std::size_t from = offset_;
-    for (std::size_t i = at_; i < entries_.size() && size < record.size(); ++i) {
+    for (std::size_t i = at_; i < entries_.size() && size < bytes_max; ++i) {
       const std::span<const std::uint8_t> piece = Piece(i).subspan(from);
-      const std::size_t n = std::min(piece.size(), record.size() - size);
+      const std::size_t n = std::min(piece.size(), bytes_max - size);
       if (n > 0) std::memcpy(record.data() + size, piece.data(), n);
       size += n;
       from = 0;
@@ -159,6 +169,15 @@ class TlsPipe::Bio {
   static int Write(BIO* bio, const char* from, int size) {
     TlsPipe& pipe = *static_cast<TlsPipe*>(BIO_get_data(bio));
     BIO_clear_retry_flags(bio);
+    if (record_batch != nullptr) {
+      record_batch->append(from, static_cast<std::size_t>(size));
+      return size;
+    }
+    if (pipe.extra_ != nullptr && !pipe.extra_->unsent.empty()) {  // An alert must not overtake.
+      pipe.below_wait_ = Readiness::kWritable;
+      BIO_set_retry_write(bio);
+      return -1;
+    }
     const iovec entry{const_cast<char*>(from), static_cast<std::size_t>(size)};
     const IoResult result = pipe.below_->Write({&entry, 1});
     switch (result.status) {
@@ -227,7 +246,14 @@ bool TlsPipe::AttachBio() {
   return true;
 }
 
+TlsPipe::Extra& TlsPipe::extra() {
+  if (extra_ == nullptr) extra_ = std::make_unique<Extra>();
+  return *extra_;
+}
+
 TlsPipe::~TlsPipe() {
+  // Or OpenSSL forgets the session of a device that goes to sleep without close_notify.
+  if (state_ == State::kOpen) SSL_set_shutdown(ssl_.get(), SSL_SENT_SHUTDOWN);
   // A deadline or a stop ended the handshake.
   if (state_ == State::kOpening && opening_->heard && opening_->observer != nullptr) {
     opening_->observer->OnHandshake(HandshakeResult::kClosed);
@@ -235,7 +261,7 @@ TlsPipe::~TlsPipe() {
 }
 
 std::string_view TlsPipe::trouble() const {
-  if (trouble_ != nullptr) return *trouble_;
+  if (extra_ != nullptr && !extra_->trouble.empty()) return extra_->trouble;
   return below_->trouble();
 }
 
@@ -263,7 +289,7 @@ IoResult TlsPipe::Connect() {
   const IoResult result = returned == 1 ? Broken(IoStatus::kError) : Unfinished(returned);
   if (result.status == IoStatus::kWouldBlock) return result;
   state_ = State::kFailed;
-  trouble_ = std::make_unique<std::string>(connector.ExplainFailure(ssl_.get(), error));
+  extra().trouble = connector.ExplainFailure(ssl_.get(), error);
   ClearErrorQueue();
   return result;
 }
@@ -280,7 +306,9 @@ IoResult TlsPipe::Accept() {
     }
     state_ = State::kOpen;
     opening_->observer->OnHandshake(HandshakeResult::kOk);
-    if (SSL_session_reused(ssl_.get()) == 1 && opening_->psk_identity.empty()) {
+    if (SSL_session_reused(ssl_.get()) != 1) {
+      opening_->set->CacheSession(ssl_.get());
+    } else if (opening_->psk_identity.empty()) {
       opening_->observer->OnResumption();
     }
     return {};
@@ -301,8 +329,7 @@ IoResult TlsPipe::Accept() {
 
 IoResult TlsPipe::FailHandshake(HandshakeResult result, unsigned long error) {
   state_ = State::kFailed;
-  trouble_ =
-      std::make_unique<std::string>(Explain(result, error, SSL_get_verify_result(ssl_.get())));
+  extra().trouble = Explain(result, error, SSL_get_verify_result(ssl_.get()));
   opening_->observer->OnHandshake(result);
   ClearErrorQueue();
   return Broken(IoStatus::kError);
@@ -370,6 +397,7 @@ IoResult TlsPipe::Read(std::span<std::uint8_t> into) {
   if (opening_ != nullptr && (opening_->described || is_client())) opening_.reset();
   ClearErrorQueue();
   below_empty_ = false;
+  const std::uint64_t read_before = BIO_number_read(SSL_get_rbio(ssl_.get()));
   IoResult result;
   while (result.bytes < into.size()) {
     std::size_t n = 0;
@@ -381,7 +409,8 @@ IoResult TlsPipe::Read(std::span<std::uint8_t> into) {
       continue;
     }
     const unsigned long error = ERR_peek_error();
-    const IoResult end = Unfinished(returned);
+    IoResult end = Unfinished(returned);
+    end.heard = BIO_number_read(SSL_get_rbio(ssl_.get())) != read_before;
     if (end.status != IoStatus::kWouldBlock) RecordReadFailure(end.status, error);
     if (result.bytes == 0) {
       if (end.status == IoStatus::kError) state_ = State::kFailed;
@@ -396,15 +425,14 @@ IoResult TlsPipe::Read(std::span<std::uint8_t> into) {
 }
 
 void TlsPipe::RecordReadFailure(IoStatus status, unsigned long error) {
-  if (trouble_ != nullptr) return;
+  if (extra_ != nullptr && !extra_->trouble.empty()) return;
   // In TLS 1.3 the server judges the client's certificate after the client's handshake is complete.
   // Its alert explains more than the reset that a write may have met first.
   if (is_client() && Classify(error) == HandshakeResult::kRefusedByPeer) {
-    trouble_ = std::make_unique<std::string>(ExplainRemoteAlert(error));
+    extra().trouble = ExplainRemoteAlert(error);
   } else if (status == IoStatus::kError) {
     const char* reason = ERR_reason_error_string(error);
-    trouble_ = std::make_unique<std::string>(std::string("tls: ") +
-                                             (reason == nullptr ? "connection lost" : reason));
+    extra().trouble = std::string("tls: ") + (reason == nullptr ? "connection lost" : reason);
   }
 }
 
@@ -413,22 +441,71 @@ IoResult TlsPipe::Write(std::span<const iovec> entries) {
   ClearErrorQueue();
   Gather gather(entries);
   IoResult result;
-  for (;;) {
-    // After a record that went out in part OpenSSL must be given the same bytes again; they are
-    // still in front, because it has not reported them as written.
-    const std::span<const std::uint8_t> bytes = gather.Next();
-    if (bytes.empty()) return result;
-    std::size_t n = 0;
-    const int returned = SSL_write_ex(ssl_.get(), bytes.data(), bytes.size(), &n);
-    if (returned == 1) {
-      gather.Take(n);
-      result.bytes += n;
-      continue;
-    }
-    const IoResult end = Unfinished(returned);
-    if (result.bytes > 0 && end.status == IoStatus::kWouldBlock) return result;
-    return end;
+  // A batch is reported as written only when all of it has gone, so its bytes are still in front.
+  if (extra_ != nullptr) {
+    const IoResult sent = SendRecords(extra_->unsent);
+    if (sent.status != IoStatus::kOk) return sent;
+    for (const iovec& entry : entries) result.bytes += entry.iov_len;
+    result.bytes = std::min(result.bytes, extra_->unreported_bytes);
+    gather.Take(result.bytes);
+    extra_->unreported_bytes -= result.bytes;
+    if (extra_->unreported_bytes == 0 && extra_->trouble.empty()) extra_.reset();
   }
+  thread_local std::string records;
+  for (;;) {
+    records.clear();
+    std::size_t batched = 0;
+    while (batched < kRecordBatchBytes) {
+      const std::span<const std::uint8_t> bytes =
+          gather.Next(full_batches_ == kBatchesOfFastPeer ? kRecordBytes : kSmallRecordBytes);
+      if (bytes.empty()) break;
+      std::size_t n = 0;
+      record_batch = &records;
+      const int returned = SSL_write_ex(ssl_.get(), bytes.data(), bytes.size(), &n);
+      record_batch = nullptr;
+      if (returned != 1) {
+        // It can wait only for the rest of a handshake message, before the first record.
+        const IoResult end = Unfinished(returned);
+        if (end.status != IoStatus::kWouldBlock) return end;
+        if (!records.empty()) return Broken(IoStatus::kError);
+        return result.bytes > 0 ? result : end;
+      }
+      gather.Take(n);
+      batched += n;
+    }
+    if (batched >= kRecordBatchBytes) CountFullBatch();
+    const IoResult sent = SendRecords(records);
+    if (sent.status == IoStatus::kWouldBlock) {
+      extra().unsent = records;
+      extra_->unreported_bytes = batched;
+      if (result.bytes > 0) return result;
+    }
+    if (sent.status != IoStatus::kOk) return sent;
+    result.bytes += batched;
+    if (batched < kRecordBatchBytes) return result;
+  }
+}
+
+IoResult TlsPipe::SendRecords(std::string& records) {
+  while (!records.empty()) {
+    const iovec entry{records.data(), records.size()};
+    const IoResult result = below_->Write({&entry, 1});
+    if (result.status == IoStatus::kWouldBlock) return result;
+    if (result.status != IoStatus::kOk) {
+      below_status_ = result.status;
+      return result;
+    }
+    if (result.bytes == 0) return {.status = IoStatus::kWouldBlock, .wait = Readiness::kWritable};
+    records.erase(0, result.bytes);
+  }
+  return {};
+}
+
+void TlsPipe::CountFullBatch() {
+  if (full_batches_ == kBatchesOfFastPeer) return;
+  const auto second = static_cast<std::uint16_t>(std::time(nullptr));
+  if (std::exchange(batch_second_, second) != second) full_batches_ = 0;
+  ++full_batches_;
 }
 
 void TlsPipe::ShutdownWrite(net::CloseCause cause) {

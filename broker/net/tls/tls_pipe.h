@@ -2,7 +2,7 @@
 //
 // OpenSSL reads and writes the pipe below by a BIO of ours, so records are decrypted out of, and
 // encrypted into, buffers that exist only while bytes are under way: an idle connection holds
-// OpenSSL's state and nothing else. Small pieces of output are gathered into records of 16 KiB.
+// OpenSSL's state and nothing else. Output is gathered into records, and those into batches.
 // Life: as every Pipe; the handshake runs on a handshaker, everything after it on the reactor. The
 // peer cannot renegotiate. An end without close_notify is taken for an end, because MQTT says
 // goodbye itself.
@@ -54,6 +54,7 @@ class TlsPipe final : public net::Pipe {
   net::IoResult Write(std::span<const iovec> entries) override;
   void ShutdownWrite(net::CloseCause cause) override;
   [[nodiscard]] std::string_view trouble() const override;
+  [[nodiscard]] const ssl_st* GetSsl() const override { return ssl_.get(); }
   [[nodiscard]] int fd() const override { return below_->fd(); }
 
   // OpenSSL's callback for pre-shared keys: writes the key of `identity`, returns its length, 0 for
@@ -66,10 +67,21 @@ class TlsPipe final : public net::Pipe {
   enum class State : std::uint8_t { kOpening, kOpen, kFailed };
   // What is wanted once, during the handshake; gone when the connection has been described.
   struct Opening;
+  // What an idle connection does not need.
+  struct Extra {
+    std::string trouble;
+    std::string unsent;  // Records that the pipe below has not taken.
+    std::size_t unreported_bytes =
+        0;  // The plaintext of their batch, which the caller offers again.
+  };
 
   TlsPipe(std::unique_ptr<net::Pipe> below, SslPtr ssl, std::unique_ptr<Opening> opening);
 
   [[nodiscard]] bool AttachBio();
+  [[nodiscard]] Extra& extra();
+  // Removes what the pipe below takes from `records`. kOk: that was all.
+  [[nodiscard]] net::IoResult SendRecords(std::string& records);
+  void CountFullBatch();
   [[nodiscard]] bool is_client() const { return SSL_is_server(ssl_.get()) == 0; }
   [[nodiscard]] net::IoResult Connect();
   void RecordReadFailure(net::IoStatus status, unsigned long error);
@@ -82,13 +94,16 @@ class TlsPipe final : public net::Pipe {
   std::unique_ptr<net::Pipe> below_;
   SslPtr ssl_;
   std::unique_ptr<Opening> opening_;
-  std::unique_ptr<std::string> trouble_;  // Null until something goes wrong.
+  std::unique_ptr<Extra> extra_;
   State state_ = State::kOpening;
   bool below_open_ = false;
   // Of the pipe below, during one call:
   bool below_empty_ = false;                               // It has nothing more to read.
   net::Readiness below_wait_ = net::Readiness::kReadable;  // What it said last to wait for.
   net::IoStatus below_status_ = net::IoStatus::kOk;        // How it ended or broke.
+
+  std::uint8_t full_batches_ = 0;  // In that second. It stays at its maximum.
+  std::uint16_t batch_second_ = 0;
 };
 
 }  // namespace tern::tls

@@ -19,7 +19,7 @@ struct UpgradeRules {
   // any. Clients that are no browsers send none and are not asked.
   std::vector<std::string> allowed_origins;
   // Longest request head, its empty line included.
-  std::size_t head_bytes_max = 8192;
+  std::size_t head_bytes_max = 32'768;
 };
 
 struct UpgradeAnswer {

@@ -61,6 +61,7 @@ class WebSocketPipe final : public Pipe, private ControlSink {
   }
   // After Open() failed: a view into this pipe.
   [[nodiscard]] std::string_view trouble() const override;
+  [[nodiscard]] const ssl_st* GetSsl() const override { return below_->GetSsl(); }
   [[nodiscard]] int fd() const override { return below_->fd(); }
 
  private:

@@ -133,6 +133,23 @@ TEST_P(TlsPipeTest, ManyPiecesAreGatheredAndLargeOnesGoThroughAFullSocket) {
   EXPECT_EQ(received, expected);
 }
 
+TEST_P(TlsPipeTest, RecordsFitTheBufferOfASmallDevice) {
+  TlsPair pair(options_, {.version = GetParam()});
+  pair.Shake();
+  std::string text(50'000, 'x');
+  const iovec entry{text.data(), text.size()};
+  ASSERT_EQ(pair.pipe->Write({&entry, 1}).bytes, text.size());
+  const std::string wire = pair.far.Receive();
+  for (std::size_t at = 0; at < wire.size();) {
+    const std::size_t size = 5U + 256U * static_cast<std::uint8_t>(wire.at(at + 3)) +
+                             static_cast<std::uint8_t>(wire.at(at + 4));
+    EXPECT_LE(size, 4096U);
+    at += size;
+  }
+  pair.client.GiveInput(wire);
+  EXPECT_EQ(pair.client.Receive(), text);
+}
+
 TEST_P(TlsPipeTest, GoodbyesOfBothSidesAreEndsInOrder) {
   TlsPair pair(options_, {.version = GetParam()});
   pair.Shake();

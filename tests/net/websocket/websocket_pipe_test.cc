@@ -118,7 +118,7 @@ TEST_F(WebSocket, AHeaderFloodEndsAtTheLimit) {
 }
 
 TEST_F(WebSocket, ALargeRequestInOnePieceIsRefusedToo) {
-  script_.to_read = "GET /mqtt HTTP/1.1\r\nCookie: " + std::string(9000, 'x') + "\r\n\r\n";
+  script_.to_read = "GET /mqtt HTTP/1.1\r\nCookie: " + std::string(33'000, 'x') + "\r\n\r\n";
   EXPECT_EQ(pipe_.Open().status, IoStatus::kRefused);
   EXPECT_TRUE(script_.written.starts_with("HTTP/1.1 431 "));
 }
