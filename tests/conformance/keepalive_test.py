@@ -53,7 +53,7 @@ class KeepAlive(harness.Case):
     def silence_in_the_middle_of_a_packet_counts(self, v):
         client = self.connect(v, keep_alive=1)
         client.send(wire.publish(v, self.topic(), b"x" * 120)[:-1])
-        client.expect_closed(timeout=8)
+        client.expect_error(0x8D, timeout=8)
 
     @shows(v3="", v5="")
     def zero_turns_it_off(self, v):

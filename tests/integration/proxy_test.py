@@ -75,7 +75,7 @@ class ProxyTest(OwnBrokerTest):
 
     def user_of(self, broker, client):
         line = wait_for(lambda: re.search(rf"client disconnected client={client} .*", broker.log()), f"the end of {client}")[0]
-        return "".join(re.findall(r" user=(\S+)", line))
+        return "".join(re.findall(r" user=(\S+)", line)).strip('"')
 
 
 @ternmq_only

@@ -13,11 +13,10 @@ NODE, DEVICE = "spBv1.0/g/NBIRTH/n", "spBv1.0/g/DBIRTH/n/d"
 AWARE = {"mqtt.sparkplug_aware": True, "auth.allow_anonymous": True}
 
 
-def read_retained(port, **login):
+def read_retained(port, count=0, **login):
     with RawClient(port, **login) as host:
         host.subscribe("$sparkplug/#", "#")
-        host.unsubscribe("none")
-        return {one.topic: one.payload for one in host.drain()}
+        return {one.topic: one.payload for one in [host.expect_publish() for _ in range(count)] + host.drain()}
 
 
 @ternmq_only
@@ -32,7 +31,7 @@ class Sparkplug(unittest.TestCase):
                     edge.publish(topic, b"old")
                 self.assertEqual([host.expect_publish().topic for _ in topics], topics)
                 edge.publish_acked(NODE, b"new" * 5000)
-            self.assertEqual(read_retained(broker.ports["a"]), {COPIES + NODE: b"new" * 5000, COPIES + DEVICE: b"old"})
+            self.assertEqual(read_retained(broker.ports["a"], 2), {COPIES + NODE: b"new" * 5000, COPIES + DEVICE: b"old"})
             self.assertEqual(read_retained(broker.ports["b"]), {})
 
     @needs("mosquitto_passwd")
@@ -44,7 +43,7 @@ class Sparkplug(unittest.TestCase):
             with RawClient(broker.ports["a"]) as edge:
                 edge.publish(DEVICE, b"denied")
                 edge.publish_acked(NODE, b"allowed")
-            self.assertEqual(read_retained(broker.ports["a"], username="host", password="secret"), {COPIES + NODE: b"allowed"})
+            self.assertEqual(read_retained(broker.ports["a"], 1, username="host", password="secret"), {COPIES + NODE: b"allowed"})
             self.assertEqual(read_retained(broker.ports["a"]), {})
 
     def test_it_is_off_by_default(self):

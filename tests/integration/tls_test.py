@@ -377,7 +377,8 @@ class Resumption(TlsTest):
 
     def test_a_device_without_tickets_resumes_by_session_id_until_it_is_revoked(self):
         device = self.authority.issue("device", "device-1")
-        for keys in ("", f"client_ca: {self.authority.cert}, crl: {self.authority.write_crl()}, user_name: cn"):
+        for keys in ("", f"client_ca: {self.authority.cert}, crl: {self.authority.write_crl()}, user_name: cn, "
+                         f"ticket_secret_file: {self.write_secret('a')}"):
             broker = self.serve(self.server_keys(keys))
             self.create_devices(device)
             context = next(iter(self.sessions))

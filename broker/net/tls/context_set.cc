@@ -264,12 +264,7 @@ class ContextSet::Loader {
     if (!SetCiphers(context) || !SetVerification(context)) return nullptr;
     SetPsk(context);
     SSL_CTX_set_session_id_context(context, kSessionIdContext, sizeof(kSessionIdContext) - 1);
-    // With pre-shared keys, TlsPipe learns the identity only in a full handshake.
-    SSL_CTX_set_session_cache_mode(context,
-                                   options_.psk_file.empty()
-                                       ? SSL_SESS_CACHE_SERVER | SSL_SESS_CACHE_NO_INTERNAL_STORE
-                                       : SSL_SESS_CACHE_OFF);
-    SSL_CTX_sess_set_cache_size(context, kCachedSessionsMax);
+    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     set_.contexts_.push_back({std::move(made), {}});
     return &set_.contexts_.back();
   }
@@ -356,7 +351,13 @@ class ContextSet::Loader {
     set_.tickets_ = SessionTickets::Load(options_, {keys_, authorities_, crls_}, problem);
     if (set_.tickets_ == nullptr) return Problem("ticket_secret_file", problem);
     WarnOfReaders("ticket_secret_file", secret_file);
-    for (const Context& one : set_.contexts_) set_.tickets_->Install(one.context.get());
+    for (const Context& one : set_.contexts_) {
+      set_.tickets_->Install(one.context.get());
+      SSL_CTX_set_session_cache_mode(one.context.get(),
+                                     SSL_SESS_CACHE_SERVER | SSL_SESS_CACHE_NO_INTERNAL_STORE);
+    }
+    // OpenSSL uses the cache of the context that a connection began with.
+    SSL_CTX_sess_set_cache_size(set_.first(), kCachedSessionsMax);
     return true;
   }
 
@@ -398,8 +399,7 @@ void ContextSet::CacheSession(const SSL* ssl) const {
   SSL_SESSION* const session = SSL_get_session(ssl);
   unsigned id_bytes = 0;
   SSL_SESSION_get_id(session, &id_bytes);
-  if (SSL_version(ssl) >= TLS1_3_VERSION || id_bytes == 0 ||
-      SSL_CTX_get_session_cache_mode(first()) == SSL_SESS_CACHE_OFF) {
+  if (SSL_version(ssl) >= TLS1_3_VERSION || id_bytes == 0 || tickets_ == nullptr) {
     return;
   }
   // A resumed certificate is not verified again.

@@ -150,6 +150,17 @@ TEST_P(TlsPipeTest, RecordsFitTheBufferOfASmallDevice) {
   EXPECT_EQ(pair.client.Receive(), text);
 }
 
+TEST_P(TlsPipeTest, NoByteIsLostWhenTheRecordsOfAFastPeerGrow) {
+  TlsPair pair(options_, {.version = GetParam()});
+  pair.Shake();
+  std::string text;
+  while (text.size() < 1'000'000) text += std::to_string(text.size());
+  for (int i = 0; i < 20; ++i) {
+    pair.Write(text);
+    ASSERT_TRUE(pair.client.Receive() == text) << i;
+  }
+}
+
 TEST_P(TlsPipeTest, GoodbyesOfBothSidesAreEndsInOrder) {
   TlsPair pair(options_, {.version = GetParam()});
   pair.Shake();
