@@ -7,7 +7,8 @@ from support.mosquitto import VERSION
 from script import LONG_S, SHORT_S, USERS, get_side
 
 TOPICS = ["a", "a/x", "a/y", "a/x/z", "a//x", "b/x", "b/y", "b/é x", "$data/x", "dev/c1", "dev/alice"]
-ODD_TOPICS = ["a/ ", "a/", "/x", "a/\ufeffx", "a/\U0001f600", "a/e\u0301", "a/\u2028", "a/\xa0", "a/%c", "a/$x", "a/\\\"'*", "A/X"]
+ODD_TOPICS = ["a/ ", "a/", "/x", "a/\ufeffx", "a/\U0001f600", "a/e\u0301", "a/\u2028", "a/\xa0", "a/%c",
+              "a/$x", "a/\\\"'*", "A/X"]
 # Lower seeds, which ctest runs, have only fast TCP clients and plain topics.
 FIRST_DEVICE_SEED = 1000
 FILTERS = ["#", "a/#", "a/+", "a/x", "a/x/#", "+/x", "+/+", "b/#", "b/x", "+", "a/+/x", "$data/#", "dev/#"]
@@ -273,6 +274,9 @@ class Generator:
 def add_devices(script, chooser):
     """Moves c2 to TLS or WebSocket, slows a client down, and gives some messages odd topics."""
     transport = {key: True for key in ("tls", "websocket") if chooser.random() < 0.4}
+    # Mosquitto 2.0.11 does not apply this limit over WebSocket, and its DISCONNECT may not reach a TLS client.
+    if "max_packet_size" in script["settings"]:
+        transport = {}
     if transport:
         script["transport"] = transport
     slow, odd = chooser.choice(["c1", "c2", "c2", None]), chooser.sample(ODD_TOPICS, 2)

@@ -22,7 +22,8 @@ def read_retained(port, count=0, **login):
 @ternmq_only
 class Sparkplug(unittest.TestCase):
     def test_only_births_are_copied_within_their_tenant(self):
-        with make_broker({name: {"tenant": name} for name in "ab"}, {**AWARE, "tenants": [{"name": "a"}, {"name": "b"}]}) as broker:
+        tenants = [{"name": name} for name in "ab"]
+        with make_broker({name: {"tenant": name} for name in "ab"}, {**AWARE, "tenants": tenants}) as broker:
             with RawClient(broker.ports["a"]) as edge, RawClient(broker.ports["a"]) as host:
                 host.subscribe("#")
                 topics = [NODE, DEVICE, "spBv1.0/g/NDATA/n", NODE + "/d", "spBv1.0/g/DBIRTH/n", "spBv1.0/NBIRTH/n",
