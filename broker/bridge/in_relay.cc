@@ -189,16 +189,10 @@ bool InRelay::WouldBlockOtherTenants(std::string_view remote_topic) {
   topic_buffer_.clear();
   const std::string_view topic = context_.topics.ToLocal(remote_topic, topic_buffer_).value_or("");
   const std::string_view tenant = tenancy::SplitTopic(topic).tenant;
-  const auto catalog = sessions.publisher().GetCatalog();
-  std::vector<const streams::Stream*> matched;
-  catalog->Match(topic, matched);
-  const auto is_full_for_all = [&](const streams::Stream* stream) {
-    return stream->is_global() && catalog->IsFull({stream->id, stream->PartitionOf(topic)});
-  };
   const auto serves_others = [tenant](const std::string& filter) {
     return tenancy::SplitTopic(filter).tenant != tenant;
   };
-  return !tenant.empty() && std::ranges::none_of(matched, is_full_for_all) &&
+  return !tenant.empty() && !sessions.publisher().HasFullGlobalStream(topic) &&
          std::ranges::any_of(context_.topics.ListIncomingFilters(), serves_others);
 }
 

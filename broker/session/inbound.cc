@@ -80,6 +80,14 @@ std::optional<Refusal> Inbound::OnPublish(const mqtt::Publish& publish,
     return OnPublishWithHooks(publish, topic, subject);
   } else if (const auto rejection = Screen(publish, topic, subject)) {
     if (const auto refusal = Reject(publish, topic, *rejection)) return refusal;
+    if (postponed_close() != nullptr && publish.qos != QoS::k0 && publish.retain &&
+        publish.payload.empty()) {
+      // It may free the room that the refused publish needs. Unanswered, it is repeated in order.
+      mqtt::Publish deletion = publish;
+      deletion.qos = QoS::k0;
+      if (!Screen(deletion, topic, subject))
+        Accept(deletion, MakeMessage(deletion, topic), subject);
+    }
   } else {
     Accept(publish, MakeMessage(publish, topic), subject);
   }
@@ -151,7 +159,15 @@ Inbound::Rejection Inbound::ExplainDenial(std::string_view topic, const auth::Su
 
 std::optional<Refusal> Inbound::Reject(const mqtt::Publish& publish, std::string_view topic,
                                        const Rejection& rejection) {
-  if (version_ != mqtt::Version::k5 && rejection.closes_because != nullptr) {
+  // A global client would repeat the message after each reconnect, and serve no other tenant (G13).
+  const auto concerns_one_tenant = [&] {
+    return (rejection.drop == DropReason::kTenantFull ||
+            rejection.drop == DropReason::kStreamFull) &&
+           postponed_close() == nullptr && owner().tenant().empty() && tenancy::HasPrefix(topic) &&
+           sessions().gate().has_tenants() && !sessions().publisher().HasFullGlobalStream(topic);
+  };
+  if (version_ != mqtt::Version::k5 && rejection.closes_because != nullptr &&
+      !concerns_one_tenant()) {
     Drop(rejection.drop, publish, topic);
     if (rejection.reason != Reason::kQuotaExceeded || rejection.drop == DropReason::kHookRefused)
       return Refusal{rejection.reason, rejection.closes_because};

@@ -67,6 +67,10 @@ class Publisher {
   [[nodiscard]] std::optional<DropReason> CheckStreams(std::string_view topic, mqtt::QoS qos) {
     return GetCatalog()->empty() ? std::nullopt : streams_.Check(topic, qos);
   }
+  // A matching stream refuses all tenants alike.
+  [[nodiscard]] bool HasFullGlobalStream(std::string_view topic) {
+    return streams_.HasFullGlobalStream(topic);
+  }
 
   // Who has a message already that is published again.
   struct Reached {

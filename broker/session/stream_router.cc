@@ -31,6 +31,13 @@ std::optional<DropReason> StreamRouter::Check(std::string_view topic, mqtt::QoS 
   return reason;
 }
 
+bool StreamRouter::HasFullGlobalStream(std::string_view topic) {
+  return !GetCatalog()->empty() && Match(topic, mqtt::QoS::k1) &&
+         std::ranges::any_of(targets_, [this](const Target& target) {
+           return catalog_->IsFull(target.key) && catalog_->FindStream(target.key.id)->is_global();
+         });
+}
+
 bool StreamRouter::Match(std::string_view topic, mqtt::QoS qos) {
   if (topic == topic_ && qos == qos_) return !targets_.empty();
   topic_ = topic;

@@ -36,6 +36,7 @@ class StreamRouter {
 
   // Why a client may not publish this. kTenantFull: its tenant has used up its share of a stream.
   [[nodiscard]] std::optional<DropReason> Check(std::string_view topic, mqtt::QoS qos);
+  [[nodiscard]] bool HasFullGlobalStream(std::string_view topic);
   // Returns whether a stream keeps the message. The next two functions are about that message.
   [[nodiscard]] bool Match(std::string_view topic, mqtt::QoS qos);
   // Whether a queue gets it in place of this shared group.

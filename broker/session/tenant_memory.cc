@@ -54,8 +54,7 @@ void TenantMemory::OnTimer(net::Timer& /*timer*/, std::uint64_t now_ms) {
 void TenantMemory::ShrinkToShare(std::uint64_t now_ms) {
   const auto exceeds = [this, limit = sessions_.GetTenantMemoryLimit()] {
     // The others may be beyond the limit until their own timers run.
-    const std::uint64_t others =
-        std::min(sessions_.tenant_memory_bytes() - bytes_, limit / 16 * 15);
+    const std::uint64_t others = std::min(sessions_.tenant_memory_bytes() - bytes_, limit / 8 * 7);
     return tenancy::ExceedsShare(bytes_, bytes_ + others, limit);
   };
   if (!exceeds()) return;

@@ -14,17 +14,17 @@ using testing::SizeIs;
 
 class TenantShares : public testing::Test {
  protected:
-  // Only the tenant "loud" has a quota.
-  void Start(std::uint64_t max_stored_bytes = 0) {
+  void Start(std::uint64_t max_stored_bytes = 0, std::uint64_t quiet_bytes = 0) {
     auto accounts = std::make_shared<auth::Accounts>(*source_.Get());
     ++accounts->revision;
     accounts->tenants.Put({"loud", 1, {.max_stored_bytes = max_stored_bytes}});
-    accounts->tenants.Put({"quiet", 2});
+    accounts->tenants.Put({"quiet", 2, {.max_stored_bytes = quiet_bytes}});
     accounts->reserves_tenant_prefix = true;
     source_.Publish(accounts);
     options_.accounts = &source_;
     options_.pressure = &pressure_;
-    options_.access.acl = auth::ParseAcl("topic #\ntopic $tenant/#\ntopic $queue/#\n").file;
+    options_.access.acl =
+        auth::ParseAcl("topic #\ntopic $tenant/#\ntopic $queue/#\ntopic $stream/#\n").file;
     rig_ = nullptr;
     rig_ = std::make_unique<Rig>(options_);
     rig_->EnforceAccounts();
@@ -85,13 +85,15 @@ class TenantShares : public testing::Test {
     EXPECT_THAT(rig_->store().shared().ledger.ListExceededShares(Rig::ReadClock() / 1'000'000),
                 ElementsAre(testing::Pair("loud", resource)));
   }
-  void DefineGlobal(bool is_queue, std::uint64_t max_age_ms = streams::kNever) {
+  void DefineGlobal(bool is_queue, std::uint64_t max_age_ms = streams::kNever,
+                    std::uint32_t partitions = 1) {
     using Role = streams::Stream::Role;
     const streams::Retention retention{max_age_ms, 100'000};
     streams::Definitions defined{.last_id = 2};
     defined.streams[1] = {
         1,         "all",   is_queue ? Role::kOfQueue : Role::kPlain, 1, 0, 0, {"$tenant/+/t/#"},
         retention, is_queue};
+    defined.streams[1].partitions = partitions;
     if (is_queue) {
       defined.streams[2] = {2, "all.dead", Role::kDeadLetters, 1, 0, 0, {}, retention};
       defined.queues[1] = {.id = 1, .name = "all", .stream = 1, .filter = "$tenant/+/t/#"};
@@ -269,6 +271,51 @@ TEST_F(TenantShares, FinishedJobsBehindAnotherTenantsOpenJobDoNotCount) {
   Publish("loud", 10, 1000);
   EXPECT_THAT(Drain(Join("", "worker", "$queue/all")), SizeIs(10));
   EXPECT_EQ(GetStored("global_copies"), 0U);
+}
+
+TEST_F(TenantShares, IfTheQuotasFitAStreamOneBusyTopicDisplacesNothingFromItsPartition) {
+  Start(50'000, 50'000);
+  DefineGlobal(/*is_queue=*/false, 1'000'000, 4);
+  Publish("quiet", 20);
+  Peer& busy = Join("loud", "busy");
+  for (int i = 0; i < 45; ++i) {
+    busy.Publish("t/one", std::string(1000, 'x'), QoS::k1);
+    Pass(1);
+  }
+  EXPECT_EQ(Publish("quiet", 20), 20);
+  EXPECT_THAT(Drain(Join("", "reader", "$stream/all@earliest"), "$tenant/quiet/"), SizeIs(40));
+}
+
+TEST_F(TenantShares, AFullTenantDoesNotDisconnectAGlobalClientOfMqtt3) {
+  Start(1);
+  Publish("loud", 1, 1, true);
+  Peer& device = Join("quiet", "device", "#");
+  rig_->UseListener({.policy = {true}});
+  Peer& backend = rig_->Connect("backend", mqtt::Version::k311);
+  for (const char* topic : {"$tenant/loud/c", "$tenant/quiet/c"})
+    backend.Publish(topic, "x", QoS::k1);
+  EXPECT_THAT(Drain(device), ElementsAre("c"));
+  EXPECT_EQ(rig_->Dropped(DropReason::kTenantFull), 1U);
+}
+
+TEST_F(TenantShares, ADeletionBehindARefusedPublishOfMqtt3TakesEffectUnanswered) {
+  Start(1);
+  Publish("loud", 1, 1, true);
+  Peer& device = rig_->Connect("device", mqtt::Version::k311);
+  device.Publish("status", "online", QoS::k1);
+  device.Publish("t/0", "", QoS::k1, true);
+  EXPECT_FALSE(device.TakeAck());
+  rig_->Pass(std::chrono::seconds(2));
+  EXPECT_EQ(GetStored("retained"), 0U);
+}
+
+TEST(TenantShare, TwentyLargeTenantsInARowLeaveRoom) {
+  std::uint64_t total = 0;
+  std::uint64_t own = 0;
+  for (int tenant = 0; tenant <= 20; ++tenant) {
+    for (own = 0; !tenancy::ExceedsShare(own + 1, total + 1, 500'000); ++own) ++total;
+  }
+  EXPECT_GT(own, 100U);
 }
 
 TEST_F(TenantShares, AGlobalHistoryCountsOnlyIfItAges) {

@@ -134,7 +134,8 @@ class Streams(TenantCase):
         self.assertIn("name a quota", self.ctl("tenant set late", code=2))
         self.ctl("queue add jobs # --max-bytes 1MiB", "late")
         self.assertIn("lower their max_bytes first", self.ctl("tenant set late --max-stored-bytes 1MiB", code=1))
-        self.ctl("tenant add full --max-stored-bytes 1")
+        self.assertIn("can displace", self.ctl("stream add small $tenant/+/b --max-bytes 1MiB"))
+        self.assertIn("more than the max_bytes of small", self.ctl("tenant add full --max-stored-bytes 1"))
         self.ctl("publish a -q 1 -r -m x", "full")
         wait_for(lambda: "max_stored_bytes" in ask(self.node, "GET", "/explain/message?tenant=full&topic=a")[1]["summary"],
                  "a full tenant")

@@ -189,6 +189,9 @@ std::string SummarizeMessage(const v1::ExplainMessageResponse& response) {
 std::string SummarizeClient(const v1::ExplainClientResponse& response) {
   const v1::ClientReport& client = response.client();
   std::string text = client.client_id();
+  if (!client.found_in().empty() && !client.has_session() && client.state() != "connected") {
+    text = DescribeNamesakes(client).substr(1) + " Here, " + text;
+  }
   if (text.starts_with(session::kBridgeSessionPrefix) && client.has_session()) {
     text += " is the session of a bridge, with " +
             CountNoun(client.session().queued(), "queued message") +
@@ -208,7 +211,7 @@ std::string SummarizeClient(const v1::ExplainClientResponse& response) {
   if (!client.client_id().starts_with(session::kBridgeSessionPrefix)) {
     text += ends.empty() ? " No disconnect or refusal is on record." : ends;
   }
-  text += DescribeNamesakes(client);
+  if (client.has_session() || client.state() == "connected") text += DescribeNamesakes(client);
   if (!client.drops().empty()) {
     const v1::DroppedMessages& last = client.drops(0);
     text += last.direction() == "to_client" ? " A message for it" : " A message from it";

@@ -27,20 +27,27 @@ const char* ProbeList(const Call& list, const std::string& filter, ScanClock::ti
   return "may have";
 }
 
-bool KeepsHistoryOfAllTenants(const streams::Definitions& definitions, streams::Id id) {
-  const auto found = definitions.streams.find(id);
-  return found != definitions.streams.end() &&
-         found->second.role == streams::Stream::Role::kPlain &&
-         std::ranges::any_of(found->second.filters, [](const std::string& filter) {
-           return filter.starts_with("$tenant/+/") || filter == "$tenant/#";
-         });
+bool ServesAllTenants(const streams::Stream& stream) {
+  return std::ranges::any_of(stream.filters, [](const std::string& filter) {
+    return filter.starts_with("$tenant/+/") || filter == "$tenant/#";
+  });
 }
 
 }  // namespace
 
+std::string ExplainUndersizedStream(const streams::Stream& stream, std::uint64_t stored_quota_sum) {
+  if (!ServesAllTenants(stream) || stream.refuses_when_full ||
+      stored_quota_sum <= stream.retention.max_bytes) {
+    return {};
+  }
+  return "the tenants' max_stored_bytes add up to more than the max_bytes of " + stream.name +
+         ", so one tenant can displace the others' messages; lower the quotas or enlarge it";
+}
+
 std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
                                                 const streams::Definitions& before,
-                                                const streams::Definitions& after) {
+                                                const streams::Definitions& after,
+                                                std::uint64_t stored_quota_sum) {
   const auto deadline = ScanClock::now() + kPatience;
   const auto probe_subscriptions = [&](const std::string& filter, const auto& is_affected) {
     return ProbeList<v1::ListSubscriptionsRequest, v1::ListSubscriptionsResponse>(
@@ -77,11 +84,16 @@ std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
          "handled. Purge the queue to stop that; start: latest avoids it");
   }
   for (const auto& [id, stream] : after.streams) {
-    if (!KeepsHistoryOfAllTenants(after, id) || KeepsHistoryOfAllTenants(before, id)) continue;
+    const auto old = before.streams.find(id);
+    if (!ServesAllTenants(stream) || (old != before.streams.end() && old->second == stream))
+      continue;
+    if (std::string text = ExplainUndersizedStream(stream, stored_quota_sum); !text.empty()) {
+      warnings.push_back(std::move(text));
+    }
+    if (stream.role != streams::Stream::Role::kPlain) continue;
     if (stream.retention.max_age_ms != streams::kNever) {
       warnings.push_back("the history of " + stream.name +
-                         " counts towards the max_stored_bytes of its tenants, which should fit "
-                         "into its max_bytes together");
+                         " counts towards the max_stored_bytes of its tenants");
     } else if (!stream.refuses_when_full) {
       warnings.push_back("one tenant can displace the history of all from " + stream.name +
                          "; with max_age, it counts towards their max_stored_bytes");

@@ -15,6 +15,10 @@ namespace tern::admin {
 // too.
 [[nodiscard]] std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
                                                               const streams::Definitions& before,
-                                                              const streams::Definitions& after);
+                                                              const streams::Definitions& after,
+                                                              std::uint64_t stored_quota_sum);
+// Empty unless one tenant can displace the others' messages from it within its quota.
+[[nodiscard]] std::string ExplainUndersizedStream(const streams::Stream& stream,
+                                                  std::uint64_t stored_quota_sum);
 
 }  // namespace tern::admin

@@ -9,6 +9,7 @@
 #include "broker/admin/accounts/messages.h"
 #include "broker/admin/nodes/shard_range.h"
 #include "broker/admin/streams/definition_service.h"
+#include "broker/admin/streams/definition_warnings.h"
 #include "broker/admin/tenants/prefix_check.h"
 #include "broker/admin/tenants/session_purge.h"
 #include "storage/base/fields.h"
@@ -93,8 +94,15 @@ std::vector<std::string> TenantService::ListOvercommitments() const {
     if (owner == nullptr || owner->quotas.max_stored_bytes == 0)
       other_stream_bytes += stream.retention.max_bytes;
   }
-  return config::ListOvercommitments(settings_, quotas, other_stream_bytes,
-                                     definitions_.ReadCapacities());
+  std::vector<std::string> warnings = config::ListOvercommitments(
+      settings_, quotas, other_stream_bytes, definitions_.ReadCapacities());
+  tenancy::Ledger& ledger = node_.store().shared().ledger;
+  ledger.UseAccounts(*all);
+  for (const auto& [id, stream] : catalog->definitions().streams) {
+    std::string text = ExplainUndersizedStream(stream, ledger.stored_quota_sum());
+    if (!text.empty()) warnings.push_back(std::move(text));
+  }
+  return warnings;
 }
 
 std::string TenantService::ExplainFirstTenantLockout() const {

@@ -46,6 +46,7 @@ std::uint64_t StreamShares::ComputeProgress(streams::PartitionKey key) const {
   std::uint64_t progress = context_.node.catalog->definitions().revision;
   const auto mix = [&progress](std::uint64_t value) { progress = progress * 1'000'003 + value; };
   const StreamLog& log = context_.state->streams().GetLog(key);
+  mix(context_.node.shared.ledger.stored_quota_sum());
   mix(log.first().offset);
   mix(log.end().offset);
   for (const streams::Id id : context_.node.catalog->ListConsumers(key.id)) {
@@ -59,11 +60,14 @@ std::uint64_t StreamShares::ComputeProgress(streams::PartitionKey key) const {
 void StreamShares::Count(const streams::Stream& stream, streams::PartitionKey key,
                          Partition& partition) {
   const StreamState& state = context_.state->streams();
-  // Such a stream deletes nothing to make room.
-  const bool needs_all =
-      stream.refuses_when_full && context_.node.catalog->ListConsumers(key.id).empty();
   const bool charges_history = stream.role == streams::Stream::Role::kPlain &&
                                stream.retention.max_age_ms != streams::kNever;
+  // Then no tenant may displace another's records, not even by writing to a single partition.
+  const bool holds_all_quotas =
+      context_.node.shared.ledger.stored_quota_sum() <= stream.retention.max_bytes;
+  const bool needs_all =
+      (charges_history && holds_all_quotas) ||
+      (stream.refuses_when_full && context_.node.catalog->ListConsumers(key.id).empty());
   Backlog backlog = CountBacklog(key);
   Bytes charged;
   for (const auto& [tenant, spans] : state.tenant_spans().at(key)) {
@@ -74,7 +78,7 @@ void StreamShares::Count(const streams::Stream& stream, streams::PartitionKey ke
     if (needs_all) needed = all;
   }
   Charge(partition, std::move(charged));
-  if (!stream.refuses_when_full) backlog.clear();
+  if (!stream.refuses_when_full && !holds_all_quotas) backlog.clear();
   Divide(backlog, stream.retention.max_bytes / stream.partitions, key, partition);
 }
 

@@ -1,5 +1,5 @@
-// Charges tenants for their records in a shard's global streams, and divides the partitions that
-// refuse publishes when they are full (G13).
+// Charges tenants for their records in a shard's global streams, and divides their partitions
+// (G13).
 //
 // A tenant pays only for records that leave without further publishes: those that a queue or sink
 // still needs, and a history with max_age. So a full tenant can always get out.

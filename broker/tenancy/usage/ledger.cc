@@ -37,6 +37,12 @@ void Ledger::SetTenants(std::uint64_t revision, std::span<const Tenant* const> t
   if (revision < next_revision_) return;
   next_revision_ = revision + 1;
   has_tenants_ = !tenants.empty();
+  std::uint64_t sum = 0;
+  for (const Tenant* const tenant : tenants) {
+    const std::uint64_t bytes = tenant->quotas.max_stored_bytes;
+    sum += std::min(bytes == 0 ? UINT64_MAX : bytes, UINT64_MAX - sum);
+  }
+  stored_quota_sum_ = sum;
   auto next = accounts_.begin();
   for (const Tenant* const tenant : tenants) {
     while (next != accounts_.end() &&

@@ -135,6 +135,8 @@ class Ledger {
   // When Poll() has work; UINT64_MAX: never.
   [[nodiscard]] std::uint64_t next_due_ms() const { return next_due_ms_; }
   [[nodiscard]] bool has_tenants() const { return has_tenants_; }
+  // Of all max_stored_bytes; UINT64_MAX if one is unlimited.
+  [[nodiscard]] std::uint64_t stored_quota_sum() const { return stored_quota_sum_; }
 
   // ---- For the admin API ----
 
@@ -165,6 +167,7 @@ class Ledger {
   Counter full_revision_;
   std::atomic<std::uint64_t> next_revision_ = 0;
   std::atomic<bool> has_tenants_ = false;
+  std::atomic<std::uint64_t> stored_quota_sum_ = 0;
   std::function<void(std::uint32_t)> wake_ = [](std::uint32_t) {};
   std::atomic<std::uint64_t> next_due_ms_ = UINT64_MAX;
 

@@ -21,10 +21,12 @@ enum class Resource : std::uint8_t { kMemory, kRetainedStore, kGlobalStream };
 inline constexpr std::array<std::string_view, 3> kResourceNames = {"memory", "retained_store",
                                                                    "global_stream"};
 
-// `total` includes `own`.
+// `total` includes `own`. The last sixteenth goes in fifths, or a few large tenants in a row would
+// leave nothing.
 [[nodiscard]] constexpr bool ExceedsShare(std::uint64_t own, std::uint64_t total,
                                           std::uint64_t limit) {
-  return (own + 2) / 3 > limit - std::min(limit, total);
+  const std::uint64_t free = limit - std::min(limit, total);
+  return free < limit / 16 ? own > (free + 3) / 4 : (own + 2) / 3 > free;
 }
 
 // Also a change, modulo 2^64.
