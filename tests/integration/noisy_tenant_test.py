@@ -160,6 +160,7 @@ class NoisyTenantTest(unittest.TestCase):
             act.result()
         for _ in range(5):
             self.play_quiet_round()
+        self.explanation = self.call("loud", "/explain/message?topic=status&qos=1")["summary"]
         self.check_back_end(self.open_back_end(client_id="away", **DURABLE), "status")
         self.check_back_end(self.slow_back_end, "status")
         self.check_back_end(self.open_back_end("$queue/jobs"), "job")
@@ -172,6 +173,7 @@ class NoisyTenantTest(unittest.TestCase):
 
     def test_shares_on_a_small_node(self):
         self.check_shares(1)
+        self.assertIn("dropped outside the tenant for", self.explanation)
         wait_for(lambda: "tenant_over_share" in str(self.call("admin", "/problems")), "the problem", 30, 0.2)
 
     def test_shares_on_three_nodes(self):

@@ -274,8 +274,9 @@ void MatchOnAllNodes(Participants& participants, const v1::ExplainMessageRequest
 }
 
 // A second scan, because a tenant's counts and rows are only those of its own clients.
+// Sets outside_tenant, and returns for how many subscribers there it would be dropped.
 std::uint32_t CountOutsideTenant(Participants& participants, v1::ExplainMessageRequest query,
-                                 const v1::ExplainMessageResponse& inside) {
+                                 v1::ExplainMessageResponse& inside) {
   query.clear_tenant();
   query.set_limit(Page::kRowsMax);
   v1::ExplainMessageResponse all;
@@ -286,7 +287,8 @@ std::uint32_t CountOutsideTenant(Participants& participants, v1::ExplainMessageR
     if (group.outcome() != "dropped" && tenancy::SplitSubscription(group.filter()).tenant.empty())
       ++count;
   }
-  return count;
+  inside.set_outside_tenant(count);
+  return all.dropped() - std::min(all.dropped(), inside.dropped());
 }
 
 // Asking a hook would be sending the message.
@@ -442,16 +444,17 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sour
                     query.topic() + " without a tenant");
   }
   std::string remarks = DescribePublisherMount(sources.settings, query, listener);
+  std::uint32_t dropped_outside = 0;
   // A silent node would delay the answer once more for each bridge and sink.
   if (response.missing().empty()) {
     NoteBridges(sources, query.topic(), notes);
     remarks += NoteFailingSinks(sources, response);
     if (!query.tenant().empty() && query.to().empty())
-      response.set_outside_tenant(CountOutsideTenant(participants, query, response));
+      dropped_outside = CountOutsideTenant(participants, query, response);
   }
   remarks += DescribeReachedQuotas(node, node.SplitTopic(query.topic()).tenant, refusal.empty());
   for (std::string& note : notes) response.add_notes(std::move(note));
-  response.set_summary(SummarizeMessage(response) + remarks);
+  response.set_summary(SummarizeMessage(response, dropped_outside) + remarks);
   return {};
 }
 

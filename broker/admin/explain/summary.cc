@@ -130,7 +130,8 @@ std::string DescribeSubscriber(const v1::ExplainMessageResponse& response) {
          " is shared, so another member may get the message instead.";
 }
 
-std::string DescribeAllSubscribers(const v1::ExplainMessageResponse& response) {
+std::string DescribeAllSubscribers(const v1::ExplainMessageResponse& response,
+                                   std::uint32_t dropped_outside_tenant) {
   std::vector<std::string> parts;
   const auto add = [&parts](std::uint32_t count, const char* what) {
     if (count != 0) parts.push_back(what + CountNoun(count, "subscriber"));
@@ -145,6 +146,7 @@ std::string DescribeAllSubscribers(const v1::ExplainMessageResponse& response) {
   if (response.outside_tenant() != 0)
     parts.push_back("passed to " + CountNoun(response.outside_tenant(), "subscriber") +
                     " outside the tenant");
+  add(dropped_outside_tenant, "dropped outside the tenant for ");
   for (const std::string_view kind : {"stream", "queue", "sink"}) {
     const auto count = std::count_if(
         response.streams().begin(), response.streams().end(),
@@ -167,7 +169,8 @@ std::string CountNoun(std::uint64_t count, std::string_view noun) {
   return std::to_string(count) + " " + std::string(noun) + (count == 1 ? "" : "s");
 }
 
-std::string SummarizeMessage(const v1::ExplainMessageResponse& response) {
+std::string SummarizeMessage(const v1::ExplainMessageResponse& response,
+                             std::uint32_t dropped_outside_tenant) {
   const v1::ClientReport& publisher = response.publisher();
   std::string text;
   if (publisher.has_may_publish() && !publisher.may_publish().allowed()) {
@@ -180,7 +183,7 @@ std::string SummarizeMessage(const v1::ExplainMessageResponse& response) {
   } else {
     text = (response.missing().empty() ? DescribeLoginDoubt(publisher) : "") +
            (response.has_subscriber() ? DescribeSubscriber(response)
-                                      : DescribeAllSubscribers(response));
+                                      : DescribeAllSubscribers(response, dropped_outside_tenant));
   }
   if (!response.missing().empty()) text += kPartialAnswer;
   return text;

@@ -10,7 +10,8 @@
 namespace tern::admin {
 
 [[nodiscard]] std::string SummarizeMessage(
-    const ternmq::admin::v1::ExplainMessageResponse& response);
+    const ternmq::admin::v1::ExplainMessageResponse& response,
+    std::uint32_t dropped_outside_tenant = 0);
 [[nodiscard]] std::string SummarizeClient(const ternmq::admin::v1::ExplainClientResponse& response);
 
 // "1 member", "2 members".
