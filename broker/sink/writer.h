@@ -118,6 +118,7 @@ class Writer {
     std::int64_t written_ms = 0;
     // For a record that the target defers.
     std::uint64_t writable_offset = 0;  // The target would take this one.
+    std::uint64_t deferred_bytes = 0;   // of those made dead letters, less what was written since
     std::size_t probed = 0;             // of `pending`
     SharedBytes newest = {};            // a few records from the partition's end
 
@@ -176,7 +177,7 @@ class Writer {
   void WriteBatch(Partition& partition);
   void HandleFailedBatch(Partition& partition, const Batch& batch, const Result& result);
   // Whether the target would take a record after the first one.
-  [[nodiscard]] bool FindWritableRecord(Partition& partition);
+  [[nodiscard]] bool FindWritableRecord(Partition& partition, std::size_t reason_bytes);
   void BuryUnencodable(Partition& partition);
   // Makes dead letters of as many first records.
   void Bury(Partition& partition, const std::vector<std::string>& reasons);
@@ -199,6 +200,7 @@ class Writer {
 
   const Environment environment_;
   streams::Queue definition_;
+  std::uint64_t dead_letter_bytes_ = 0;  // the limit of each partition
   std::string stream_id_;
   std::map<std::uint32_t, Partition> partitions_;
   Batch batch_;

@@ -97,6 +97,7 @@ void Writer::WriteBatch(Partition& partition) {
   }
   if (from) partition.facts.cursor = to;
   PopRecords(partition, batch.taken);
+  partition.deferred_bytes -= std::min<std::uint64_t>(partition.deferred_bytes, batch.bytes);
   partition.done = next;
   partition.unlogged.written += batch.count;
   partition.unlogged.skipped += batch.taken - batch.count;
@@ -121,7 +122,10 @@ void Writer::HandleFailedBatch(Partition& partition, const Batch& batch, const R
   const streams::Record& first = partition.pending.front().record;
   if (result.kind == Result::Kind::kRejected ||
       (result.kind == Result::Kind::kDeferred &&
-       (first.only_for != 0 || FindWritableRecord(partition)))) {
+       (first.only_for != 0 || FindWritableRecord(partition, result.error.size())))) {
+    if (result.kind == Result::Kind::kDeferred) {
+      partition.deferred_bytes += first.encoded.size() + result.error.size();
+    }
     partition.search.RecordRejection();
     Bury(partition, {result.error});
     return Recover(partition);
@@ -134,7 +138,7 @@ void Writer::HandleFailedBatch(Partition& partition, const Batch& batch, const R
 }
 
 // It tries only a sample each time: the newest records, and the others in turn.
-bool Writer::FindWritableRecord(Partition& partition) {
+bool Writer::FindWritableRecord(Partition& partition, std::size_t reason_bytes) {
   const std::deque<Pending>& pending = partition.pending;
   const std::uint64_t first_offset = pending.front().record.position.offset;
   if (partition.writable_offset > first_offset) return true;
@@ -150,14 +154,25 @@ bool Writer::FindWritableRecord(Partition& partition) {
     if (IsForSink(record)) add(record);
   }
   Target& target = environment_.target;
+  std::optional<std::uint64_t> writable;  // the newest
+  std::size_t probes = 0;
+  std::size_t successes = 0;
   for (const auto& [offset, each] : sample) {
     const Item item = MakeItem(partition, each);
     target.ClearBatch();
     if (offset <= first_offset || IsExcluded(settings(), item) || target.Add(item)) continue;
     const Result result = target.Probe();
     if (result.kind == Result::Kind::kRetry) break;
+    ++probes;
     if (!result.ok()) continue;
-    partition.writable_offset = offset;
+    writable = writable.value_or(offset);
+    // A stray old reading must not push a backlog out through the limit of the dead letters. Then
+    // it takes most of the newest records to show that the deferred ones are the strays.
+    const std::uint64_t bytes = each.position.bytes - pending.front().record.position.bytes +
+                                (offset - first_offset) * reason_bytes;
+    const bool fits = partition.deferred_bytes + bytes <= dead_letter_bytes_ / 2;
+    if (!fits && (probes > kProbedRecords || ++successes <= kProbedRecords / 2)) continue;
+    partition.writable_offset = fits ? offset : *writable;
     return true;
   }
   if (partition.read_call == 0 && partition.end_call == 0 && partition.newest_call == 0) {

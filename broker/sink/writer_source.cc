@@ -42,6 +42,8 @@ void Writer::Assign(const streams::Catalog& catalog, const std::vector<bool>& le
   definition_ = *definition;
   const streams::Stream& stream = *catalog.FindStream(definition_.stream);
   stream_id_ = std::to_string(stream.uid);
+  dead_letter_bytes_ =
+      catalog.FindStream(definition_.dead_letters())->retention.max_bytes / stream.partitions;
   for (std::uint32_t number = 0; number < stream.partitions; ++number) {
     const std::uint32_t shard = stream.ShardOf(number, catalog.shards());
     if (!leads(shard)) continue;

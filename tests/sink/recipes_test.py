@@ -26,6 +26,9 @@ TRAFFIC = [
     ("zigbee2mqtt/lamp/set", '{"state":"TOGGLE"}'),
     ("zigbee2mqtt/lamp/set/brightness", "100"),
     ("zigbee2mqtt/lamp/get", '{"state":""}'),
+    ("zigbee2mqtt/up/bath/lamp/set", '{"state":0}'),
+    ("tele/bridge/RESULT", '{"RfReceived":{"Sync":7590,"Data":"D3CA03","RfKey":"None"}}'),
+    ("tele/bridge/RESULT", '{"RfReceived":{"Sync":7590,"Data":"D3CA0C","RfKey":1}}'),
     ("tele/plug/LWT", "Online"),
     ("tele/plug/STATE", '{"Time":"2027-01-01T12:00:00","Uptime":"0T01:00:00","POWER":"ON","Wifi":{"AP":1,"RSSI":78}}'),
     ("tele/plug/SENSOR", '{"Time":"2027-01-01T12:00:00","ENERGY":{"Total":1.5,"Power":[12,0]}}'),
@@ -74,9 +77,9 @@ class Recipes(TargetCase):
         self.publish(TRAFFIC)
         wait_for(lambda: not any(int(sink["lag_messages"]) for sink in list_sinks()), "the sinks to reach the end", 30, 0.05)
         self.assertEqual({sink["name"]: (sink["dead_letters"], sink["written"], sink["skipped"]) for sink in list_sinks()}, {
-            "zigbee-db": ("0", "5", "8"), "zigbee-charts": ("0", "5", "8"), "tasmota-db": ("0", "5", "0"),
-            "tasmota-charts": ("0", "4", "1"), "esphome-db": ("0", "10", "0"), "esphome-charts": ("0", "10", "0")})
-        self.assertEqual(self.broker.metric("ternmq_consumer_skipped_total"), 17)
+            "zigbee-db": ("0", "5", "9"), "zigbee-charts": ("0", "5", "9"), "tasmota-db": ("0", "7", "0"),
+            "tasmota-charts": ("0", "6", "1"), "esphome-db": ("0", "10", "0"), "esphome-charts": ("0", "10", "0")})
+        self.assertEqual(self.broker.metric("ternmq_consumer_skipped_total"), 19)
 
         def select_points(field, measurement):
             return [row[field] for row in influxdb.select(f'SELECT "{field}" FROM {measurement}')]

@@ -148,6 +148,23 @@ TEST_F(SinkWriter, ADeferredRecordWaitsUntilItHoldsUpAWritableOne) {
   EXPECT_EQ(GetState().kind, PartitionState::Kind::kRunning);
 }
 
+TEST_F(SinkWriter, AStrayWritableRecordDoesNotCostABacklogThatTheDeadLettersCannotHold) {
+  settings.retry_max = settings.retry_min;
+  defined.streams[3].retention.max_bytes = 2000;
+  Define();
+  Restart();
+  for (int i = 0; i <= 40; ++i) Publish("s/0", i < 40 ? "<now" : "late");
+  RunFor(1000);
+  EXPECT_EQ(position().dead_letters, 0U);
+  target.deferred = '>';
+  RunFor(500);
+  EXPECT_THAT(target.data.rows, SizeIs(41));
+
+  for (int i = 0; i < 45; ++i) Publish("s/0", i < 40 ? ">old" : "now");
+  RunFor(1000);
+  EXPECT_THAT(target.data.rows, SizeIs(46));
+}
+
 TEST_F(SinkWriter, SkippedRecordsAreCountedAndAreNoDeadLetters) {
   queue().filter = settings.source.filter = "s/#";
   settings.exclude = {"s/+/set"};
