@@ -27,10 +27,13 @@ class JobWindow {
     fastest_ms_ = std::min(held_ms, fastest_ms_.value_or(held_ms));
     const std::uint64_t short_ms = timeout_ms_ / 4;
     const std::uint64_t wait_ms_max = std::min(short_ms, kWaitMsMax);
+    // A job cannot be taken back, so a worker that always has some waiting gets no more.
+    const bool may_starve =
+        is_parallel_ || (4 * depth >= adaptive_ && wait_ms * adaptive_ <= kUsefulWaitMs * depth);
     if (wait_ms > wait_ms_max && !is_parallel_) {
       adaptive_ = static_cast<std::uint32_t>(
           std::clamp<std::uint64_t>(depth * wait_ms_max / wait_ms, 1, adaptive_));
-    } else if (held_ms * adaptive_ <= short_ms * depth ||
+    } else if ((may_starve && held_ms * adaptive_ <= short_ms * depth) ||
                (adaptive_ < kInitial && adaptive_ <= depth)) {
       adaptive_ = std::min<std::uint32_t>(adaptive_ + 1, UINT16_MAX);
     }
@@ -51,6 +54,7 @@ class JobWindow {
 
  private:
   static constexpr std::uint32_t kInitial = 8;
+  static constexpr std::uint64_t kUsefulWaitMs = 10;
   // PINGRESP waits behind the jobs, and MQTT.js gives up on it after 30 s.
   static constexpr std::uint64_t kWaitMsMax = 7500;
 

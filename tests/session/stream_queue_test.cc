@@ -215,6 +215,32 @@ TEST_F(QueueMember, AJobThatHangsItsWorkerGoesBehindTheBacklogButNotBehindLaterJ
   EXPECT_EQ(ran.back(), "0");
 }
 
+TEST_F(QueueMember, AJobThatCrashesASecondWorkerGoesBehindTheBacklog) {
+  Define();
+  PublishNumbers("q/", 3);
+  for (const char* expected : {"0", "0", "1"}) {
+    Peer& worker = Join("m", "$queue/q", 1);
+    EXPECT_THAT(List(worker.TakePublishes()), ElementsAre(expected));
+    worker.Close();
+    Pass(300);
+  }
+}
+
+TEST(JobWindow, GrowsOnlyAsFarAsKeepsASequentialWorkerBusy) {
+  const auto settle = [](std::uint64_t job_ms, std::uint64_t round_trip_ms) {
+    JobWindow window;
+    window.Configure({});
+    window.RecordAck(round_trip_ms + job_ms, 1);
+    for (int i = 0; i < 500; ++i) {
+      window.RecordAck(std::max(round_trip_ms + job_ms, job_ms * window.limit()), window.limit());
+    }
+    return window.limit();
+  };
+  EXPECT_EQ(settle(50, 0), 8U);
+  EXPECT_EQ(settle(1, 0), 12U);
+  EXPECT_GT(settle(1, 100), 100U);
+}
+
 TEST_F(QueueMember, AParallelOneGoesOnBesideAJobThatHangs) {
   queue().ack_timeout_ms = 500;
   Define();

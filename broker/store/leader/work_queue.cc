@@ -213,8 +213,8 @@ void WorkQueue::HandleDueJobs() {
   }
 }
 
-// A job that has timed out may hang the next worker too, so it goes behind the backlog of that
-// moment. It does not wait while a member has nothing to do.
+// A job that has timed out, or lost its worker at a retry, may cost the next worker too. So it goes
+// behind the backlog of that moment. It does not wait while a member has nothing to do.
 bool WorkQueue::MustYield(const Job& job) const {
   if (jobs_.ready().empty() || *jobs_.ready().begin() >= job.yields_before) return false;
   return std::ranges::none_of(members_, [](const Member& member) {

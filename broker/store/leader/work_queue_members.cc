@@ -49,6 +49,9 @@ void WorkQueue::Work(CallKey call, const streams::call::Work& work) {
     // An attempt that has timed out can still finish the job, but not fail a second time.
     const bool is_current = job->holder == &member.held && job->failures == attempt.failures;
     if (!is_current && outcome == streams::Outcome::kConnectionLost) job->runs_alone = true;
+    if (outcome == streams::Outcome::kConnectionLost && attempt.failures != 0) {
+      job->yields_before = log().end().offset;
+    }
     if (is_current || outcome == streams::Outcome::kFinished) Settle(*job, outcome);
   }
   if (work.room != 0) {
