@@ -5,6 +5,7 @@
 
 #include "broker/auth/accounts.h"
 #include "broker/auth/tenant_access.h"
+#include "broker/mqtt/control_characters.h"
 #include "broker/mqtt/topic.h"
 #include "broker/tenancy/names.h"
 
@@ -55,6 +56,9 @@ Failure InRelay::OnRemotePublish(mqtt::Publish publish) {
   sent.subscription_ids = {};
   if (auth::CountLocalLevels(accounts, sent.topic) > limits.max_topic_levels) {
     return DropMessage(publish, Drop::kTooLarge, "the topic exceeds mqtt.max_topic_levels");
+  }
+  if (limits.reject_control_characters && mqtt::HasControlCharacter(sent.topic, sent.properties)) {
+    return DropMessage(publish, Drop::kInvalid, mqtt::kControlCharacterRule);
   }
   if (limits.ExceedsPayloadLimit(sent.payload.size())) {
     return DropMessage(publish, Drop::kTooLarge, "the payload exceeds mqtt.max_payload_size");

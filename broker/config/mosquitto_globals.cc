@@ -140,6 +140,7 @@ void TranslateMosquittoGlobals(const MosquittoSection& global, std::vector<Assig
     out.Copy("mqtt.max_keepalive", global.Find("max_keepalive"));
   }
   out.Set("mqtt.max_topic_levels", "201", kMosquittoDefault);
+  out.Set("mqtt.reject_control_characters", "true", kMosquittoDefault);
   out.Set("mqtt.copy_per_subscription_id", "true", kMosquittoDefault);
   out.Set("auth.deny_will", "drop", kMosquittoDefault);
   out.Copy("mqtt.queue_qos0", global.Find("queue_qos0_messages"));

@@ -197,6 +197,7 @@ struct Mqtt {
   std::uint16_t topic_alias_maximum = 32;  // what a client may use towards the broker
   std::uint8_t max_qos = 2;
   bool request_response = true;  // give response information when asked for it
+  bool reject_control_characters = false;
   bool copy_per_subscription_id = false;
 
   // Windows and queues of one session.

@@ -4,6 +4,7 @@
 
 #include "broker/auth/identity.h"
 #include "broker/hook/footprint.h"
+#include "broker/mqtt/control_characters.h"
 #include "broker/mqtt/decoder.h"
 #include "broker/mqtt/encoder.h"
 #include "broker/mqtt/message.h"
@@ -38,6 +39,9 @@ const char* FindReplacementFault(const Message& original, const Message& message
   }
   const auto properties = mqtt::DecodeForwarded(mqtt::AsBytes(message.properties));
   if (!properties) return "the new properties are not valid";
+  if (limits.reject_control_characters && mqtt::HasControlCharacter(message.topic, *properties)) {
+    return mqtt::kControlCharacterRule;
+  }
   const auto before = mqtt::DecodeForwarded(mqtt::AsBytes(original.properties));
   const std::size_t user_properties = properties->user_properties.size();
   if (user_properties > limits.max_user_properties &&

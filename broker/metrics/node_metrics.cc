@@ -228,8 +228,8 @@ void AddStoreCounters(Metrics& metrics, const replica::StoreCounters& counters) 
                    "CONNECTs queued at the session store that this node leads.", {},
                    counters.claims_queued);
   metrics.AddGauge("ternmq_connects_behind_wills",
-                   "CONNECTs waiting for the previous connection's retained will to be published.",
-                   {}, counters.claims_behind_wills);
+                   "CONNECTs waiting for the previous connection's will to be published.", {},
+                   counters.claims_behind_wills);
   metrics.AddGauge("ternmq_connects_behind_presence",
                    "CONNECTs waiting for a backlog of presence events to be published.", {},
                    counters.claims_behind_events);

@@ -1,5 +1,6 @@
 tern_library(tern_mqtt
   SOURCES
+    control_characters.cc
     decode_ack.cc
     decode_connect.cc
     decode_control.cc

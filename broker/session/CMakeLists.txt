@@ -31,6 +31,7 @@ tern_library(tern_session
     mount.cc
     negotiation.cc
     outbound.cc
+    outbound_patience.cc
     outbound_replay.cc
     outbound_streams.cc
     outbound_tenants.cc

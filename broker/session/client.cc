@@ -517,6 +517,10 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
           net::CloseCause::kTimeout);
     return true;
   }
+  if (listening && !connection_.reading_paused() && now_ms >= outbound_.GetSkippedDeadlineMs()) {
+    outbound_.DropSkipped();
+    ContinueReplay();
+  }
   if (const Inbound::PostponedClose* const close = inbound_.postponed_close()) {
     const bool consumes = waiting_since || outbound_.streams() != nullptr;
     if (now_ms >= close->since_ms + (consumes ? kUnansweredMsMax : kPostponedCloseMs)) {
@@ -558,6 +562,7 @@ void Client::ArmTimer(std::uint64_t now_ms) {
     due = std::min(due, *inbound_.waiting_since_ms() + kUnansweredMsMax);
   if (subject_ != nullptr) due = std::min(due, sessions_.WatchExpiry(*subject_));
   if (replay_ != nullptr) due = std::min(due, replay_->hold_deadline_ms());
+  due = std::min(due, std::max(outbound_.GetSkippedDeadlineMs(), now_ms + kSuspendedRecheckMs));
   const std::uint64_t soonest =
       now_ms + (connection_.reactor().input_suspended() ? kSuspendedRecheckMs : 1);
   if (due != UINT64_MAX) connection_.reactor().ArmDeadline(timer_, std::max(due, soonest));

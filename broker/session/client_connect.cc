@@ -1,5 +1,6 @@
 // The way of a CONNECT: decode, negotiate, authenticate, claim the client identifier, CONNACK.
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/admission/entrance.h"
@@ -273,7 +274,10 @@ void Client::Claim() {
   request.will = std::move(connecting_->will);
   request.window = terms_.send_window;
   request.user_name = Who().identity().names().user_name;
-  if (terms_.send_window_grows) request.window |= ClaimRequest::kWindowGrows;
+  if (terms_.send_window_grows) {
+    const auto keep_alive_s = std::min<std::uint32_t>(terms_.keep_alive_s, INT16_MAX);
+    request.window |= ClaimRequest::kWindowGrows | keep_alive_s << ClaimRequest::kKeepAliveShift;
+  }
   request.protects_sessions = sessions_.protects_sessions();
   // Without a clean start it may resume a durable session.
   const bool may_be_durable = terms_.session_expiry_s > 0 || !terms_.clean_start;

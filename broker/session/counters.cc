@@ -40,6 +40,8 @@ std::string_view ToString(DropReason reason) noexcept {
       return "stream_full";
     case DropReason::kTenantFull:
       return "tenant_full";
+    case DropReason::kUnacknowledged:
+      return "unacknowledged";
   }
   return "unknown";
 }

@@ -31,8 +31,9 @@ enum class DropReason : std::uint8_t {
   kHookFailed,      // refused, because a hook failed
   kStreamFull,      // refused, or not kept, by a stream with `full: refuse`
   kTenantFull,      // refused, or not queued: its tenant has reached max_stored_bytes
+  kUnacknowledged,  // sent, but the subscriber acknowledges only later ones
 };
-inline constexpr std::size_t kDropReasons = 18;
+inline constexpr std::size_t kDropReasons = 19;
 [[nodiscard]] std::string_view ToString(DropReason reason) noexcept;
 
 // Why a new subscription may get a live copy that is older than its retained replay (G7).

@@ -6,6 +6,7 @@
 
 #include "broker/auth/access_decision.h"
 #include "broker/auth/tenant_access.h"
+#include "broker/mqtt/control_characters.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/client.h"
 #include "broker/session/send.h"
@@ -252,6 +253,10 @@ std::optional<Refusal> Inbound::Check(const mqtt::Publish& publish, std::string_
   if (topic.size() >= settings.max_topic_levels &&
       auth::CountLocalLevels(sessions().gate().accounts(), topic) > settings.max_topic_levels) {
     return Refusal{Reason::kTopicNameInvalid, "the topic name has too many levels"};
+  }
+  if (settings.reject_control_characters &&
+      mqtt::HasControlCharacter(publish.topic, publish.properties)) {
+    return Refusal{Reason::kMalformedPacket, mqtt::kControlCharacterRule};
   }
   const bool counts = version_ == mqtt::Version::k5 && publish.qos != QoS::k0;
   if (counts && open_publishes() >= settings.receive_maximum && !HasReceived(publish.packet_id) &&

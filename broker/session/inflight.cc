@@ -55,13 +55,20 @@ void Inflight::Finish(std::uint64_t sequence) noexcept {
   TERN_CHECK(Contains(sequence), "only an unfinished delivery is finished");
   At(sequence) = State::kNone;
   if (--outstanding_ == 0) {
+    overtaken_ = 0;
     if (capacity_ > kKeptCapacity) {
       states_.reset();
       capacity_ = 0;
     }
     return;
   }
-  while (At(base_) == State::kNone) ++base_;
+  if (sequence != base_) {
+    ++overtaken_;
+    return;
+  }
+  while (At(++base_) == State::kNone) {
+    if (overtaken_ > 0) --overtaken_;
+  }
 }
 
 void Inflight::Grow(std::uint64_t span) {

@@ -36,6 +36,14 @@ class Inflight {
   // One past the newest delivery that was added.
   [[nodiscard]] std::uint64_t next_sequence() const noexcept { return end_; }
 
+  // While outstanding() > 0.
+  [[nodiscard]] std::uint64_t oldest() const noexcept { return base_; }
+  // The client has finished kSkippedAfter later deliveries, and has not answered the oldest at all.
+  static constexpr std::uint16_t kSkippedAfter = 10'000;
+  [[nodiscard]] bool IsOldestSkipped() const noexcept {
+    return overtaken_ >= kSkippedAfter && At(base_) != State::kAwaitsPubcomp;
+  }
+
   // False when `sequence` is so far past the oldest unfinished delivery that its packet identifier
   // could still be in use.
   [[nodiscard]] bool Fits(std::uint64_t sequence) const noexcept {
@@ -76,6 +84,7 @@ class Inflight {
   std::uint32_t capacity_ = 0;
   std::uint32_t outstanding_ = 0;
   PacketIdRange range_;
+  std::uint16_t overtaken_ = 0;  // finished after base_; too low if the numbers have gaps
 };
 
 }  // namespace tern::session

@@ -23,7 +23,10 @@ std::string_view DescribeSubscriberDrop(DropReason reason, std::string_view clie
              "mqtt.durable_queue_messages and mqtt.durable_queue_bytes)";
     case DropReason::kSlowSubscriber:
       return "QoS 0 messages dropped: the client reads too slowly; use QoS 1, or raise "
-             "mqtt.output_high_water";
+             "mqtt.max_queued_messages and mqtt.max_output_bytes";
+    case DropReason::kUnacknowledged:
+      return "messages dropped: the client acknowledges later ones, but not these; check whether "
+             "they exceed its buffer";
     case DropReason::kTooLarge:
       return "messages dropped: they exceed the client's Maximum Packet Size; raise it in the "
              "client's CONNECT";

@@ -3,11 +3,15 @@
 #include <algorithm>
 
 #include "broker/auth/tenant_access.h"
+#include "broker/mqtt/control_characters.h"
 #include "broker/session/reserved_ids.h"
 
 namespace tern::session {
 
 namespace {
+
+// Mosquitto completes but discards QoS 2 messages beyond its max_inflight_messages.
+constexpr std::uint16_t kIncomingBridgeWindow = 20;
 
 std::uint32_t LimitExpiry(std::uint32_t wanted_s, const config::Mqtt& settings) {
   const auto limit = static_cast<std::uint64_t>(settings.max_session_expiry.count());
@@ -52,6 +56,11 @@ std::optional<Refusal> CheckWill(const mqtt::Will& will, const config::Mqtt& set
   if (auth::CountLocalLevels(accounts, will.topic) > settings.max_topic_levels) {
     return Refusal{mqtt::Reason::kTopicNameInvalid, "the will's topic has too many levels"};
   }
+  if (settings.reject_control_characters &&
+      mqtt::HasControlCharacter(will.topic, will.properties)) {
+    return Refusal{mqtt::Reason::kMalformedPacket,
+                   "the will has a character that mqtt.reject_control_characters forbids"};
+  }
   if (settings.ExceedsPayloadLimit(will.payload.size())) {
     return Refusal{mqtt::Reason::kPacketTooLarge,
                    "the will's payload exceeds mqtt.max_payload_size"};
@@ -71,6 +80,11 @@ std::optional<Refusal> Negotiate(const mqtt::Connect& connect, const config::Mqt
     return Refusal{mqtt::Reason::kClientIdentifierNotValid,
                    "client identifiers that start with $bridge/ or $kafka/ are reserved for the "
                    "broker; choose another"};
+  }
+  if (settings.reject_control_characters && mqtt::HasControlCharacter(connect.client_id)) {
+    return Refusal{
+        mqtt::Reason::kClientIdentifierNotValid,
+        "the client identifier has a character that mqtt.reject_control_characters forbids"};
   }
   const mqtt::ConnectProperties& wants = connect.properties;
   if (wants.user_properties.size() > settings.max_user_properties) {
@@ -96,6 +110,9 @@ std::optional<Refusal> Negotiate(const mqtt::Connect& connect, const config::Mqt
   } else {
     terms.max_packet_size = mqtt::kMaxPacketSize;
     terms.send_window = settings.max_inflight;
+    if (connect.bridge && settings.max_grown_inflight != 0) {
+      terms.send_window = std::min(terms.send_window, kIncomingBridgeWindow);
+    }
   }
   // Another broker's bridge may discard what exceeds a limit that MQTT 3 cannot announce.
   terms.send_window_grows = settings.max_grown_inflight > settings.max_inflight &&

@@ -66,6 +66,7 @@ void Outbound::Begin(const Terms& terms, bool durable) {
   window_grows_ = terms.send_window_grows;
   max_packet_size_ = terms.max_packet_size;
   durable_ = durable;
+  is_own_bridge_ = owner().is_own_bridge();
   if (terms.alias_maximum > 0) aliases_ = std::make_unique<OutboundAliases>(terms.alias_maximum);
 }
 
@@ -163,6 +164,7 @@ void Outbound::Resume(const Delivery& delivery) {
     queued.qos = delivery.qos;
     queued.retain = delivery.retain;
     queued.duplicate = delivery.duplicate;
+    if (live_qos0) queued.expires_at_ms = GetExpiryTime(view, sessions_.now_ms());
     queued.live_qos0 = live_qos0;
     Push(std::move(queued));
     return;
@@ -350,8 +352,9 @@ void Outbound::Send(Publication& publication, QoS qos, bool retain,
       const mqtt::MessageView& message = publication.message();
       const std::size_t bytes =
           message.topic.size() + message.properties.size() + message.payload.size();
-      state.window.OnSent({sequence, outstanding(), bytes},
-                          {sessions_.settings().max_grown_inflight}, sessions_.now_ms());
+      const std::uint64_t limit = SendWindow::LimitByKeepAlive(
+          sessions_.settings().max_grown_inflight, owner().terms_.keep_alive_s);
+      state.window.OnSent({sequence, outstanding(), bytes}, {limit}, sessions_.now_ms());
       if (outstanding() > window_) state.replay_backlog = true;
     }
     if (group) {
@@ -527,7 +530,7 @@ void Outbound::Push(Queued queued, std::size_t ahead_of) {
   state().queued_bytes += cost;
   state_->first_expiry_ms = std::min(state_->first_expiry_ms, queued.expires_at_ms);
   if (queued.live_qos0) {
-    ++state_->waiting_qos0;
+    if (state_->waiting_qos0++ == 0) state_->read_s = GetShortTime();
     state_->waiting_qos0_bytes += static_cast<std::uint32_t>(cost);
   }
   sessions_.counters().queued.Add(1);
@@ -644,6 +647,8 @@ void Outbound::Finish(std::uint64_t sequence, Reason reason) {
   state_->inflight.Finish(sequence);
   sessions_.counters().inflight.Add(-1);
   state_->progress_ms = sessions_.now_ms();
+  if (state_->inflight.IsOldestSkipped() && !is_own_bridge_) [[unlikely]]
+    owner().WakeBy(GetSkippedDeadlineMs());
   if (durable_) {
     // With large messages the store uses no more than max_inflight of a wider window.
     const std::uint32_t usable =

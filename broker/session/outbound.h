@@ -116,6 +116,10 @@ class Outbound {
   [[nodiscard]] std::uint64_t dropped_slow() const noexcept;
   // When deliveries wait for an acknowledgement: since when none has come. Empty otherwise.
   [[nodiscard]] std::optional<std::uint64_t> waiting_since_ms() const noexcept;
+  // When to give up deliveries that the client has skipped, whose packet identifiers would stop all
+  // later ones. UINT64_MAX: there are none.
+  [[nodiscard]] std::uint64_t GetSkippedDeadlineMs() const noexcept;
+  void DropSkipped();
 
   // Messages that a shared group gave to this (ephemeral) client and that it has not acknowledged,
   // to be given to another member when the connection ends.
@@ -167,7 +171,7 @@ class Outbound {
     mqtt::QoS qos = mqtt::QoS::k0;
     bool retain = false;
     bool duplicate = false;
-    bool live_qos0 = false;   // counts against kWaitingQos0BytesMax, not the queue's limits
+    bool live_qos0 = false;   // is limited separately; see CanQueueQos0()
     bool is_release = false;  // no message, but a PUBREL that is owed from an earlier connection
   };
   struct Queue : std::deque<Queued> {
@@ -198,6 +202,7 @@ class Outbound {
     std::uint32_t waiting_qos0 = 0;  // messages with live_qos0
     std::uint32_t waiting_qos0_bytes = 0;
     std::uint32_t records_in_flight = 0;
+    std::uint16_t read_s = 0;  // low bits of when QoS 0 began to wait, or the output last drained
     // Retained messages, one above the high water mark, or more than the initial window were sent
     // since the output last drained.
     bool replay_backlog = false;
@@ -216,6 +221,7 @@ class Outbound {
   [[nodiscard]] bool qos0_waits() const noexcept {
     return state_ != nullptr && state_->waiting_qos0 > 0;
   }
+  [[nodiscard]] std::uint16_t GetShortTime() const noexcept;
   [[nodiscard]] bool CanQueueQos0() const noexcept;
   [[nodiscard]] std::optional<std::size_t> FindWaitingQos0() const;
   void NoteReplayBacklog();
@@ -263,6 +269,7 @@ class Outbound {
   bool durable_ : 1 = false;
   bool window_grows_ : 1 = false;
   bool has_more_repeats_ : 1 = false;  // repeats have filled the window, and nothing new was sent
+  bool is_own_bridge_ : 1 = false;
   bool is_watched_ : 1 = false;
 };
 

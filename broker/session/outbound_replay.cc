@@ -33,6 +33,7 @@ bool Outbound::WantsReplayPage() const noexcept {
 }
 
 void Outbound::OnDrained() {
+  if (qos0_waits()) state_->read_s = GetShortTime();
   Pump();
   if (state_ != nullptr && !has_backlog() && !connection_.congested()) {
     state_->replay_backlog = false;
@@ -52,12 +53,6 @@ std::optional<std::size_t> Outbound::FindWaitingQos0() const {
     if ((*state_->queue)[position].live_qos0) return position;
   }
   return std::nullopt;
-}
-
-bool Outbound::CanQueueQos0() const noexcept {
-  if (state_ == nullptr || connection_.output_ended()) return false;
-  return (state_->replay_backlog || state_->waiting_qos0 > 0) &&
-         state_->waiting_qos0_bytes < kWaitingQos0BytesMax;
 }
 
 }  // namespace tern::session

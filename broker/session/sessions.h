@@ -292,6 +292,8 @@ class Sessions final : public net::HandlerFactory,
   }
   // Of the node; UINT64_MAX: none.
   [[nodiscard]] std::uint64_t GetMemoryBudget() const noexcept;
+  // Whether more QoS 0 messages may wait for slow subscribers.
+  [[nodiscard]] bool HasMemoryForBursts() const noexcept;
   // What the clients of all tenants may hold on this reactor, and what they do; see TenantMemory.
   [[nodiscard]] std::uint64_t GetTenantMemoryLimit() const noexcept;
   [[nodiscard]] std::uint64_t& tenant_memory_bytes() noexcept { return tenant_memory_bytes_; }

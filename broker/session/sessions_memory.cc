@@ -27,6 +27,12 @@ std::uint64_t Sessions::GetMemoryBudget() const noexcept {
   return bytes <= 0 ? UINT64_MAX : static_cast<std::uint64_t>(bytes);
 }
 
+bool Sessions::HasMemoryForBursts() const noexcept {
+  const auto queued_bytes = static_cast<std::uint64_t>(counters().queued_bytes.Value());
+  return !pressed_ && !page_budget_.is_memory_short() &&
+         queued_bytes * environment_.reactors < GetMemoryBudget() / 8;
+}
+
 std::uint64_t Sessions::GetTenantMemoryLimit() const noexcept {
   const std::uint64_t budget = GetMemoryBudget() / environment_.reactors;
   if (page_budget_.is_memory_short()) return budget / 8;

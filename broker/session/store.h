@@ -96,6 +96,8 @@ struct Will {
 struct ClaimRequest {
   // Set in `window` if the store may enlarge it.
   static constexpr std::uint32_t kWindowGrows = 1U << 16U;
+  // With it, the higher bits hold the keep alive in seconds. 0: it sets no limit.
+  static constexpr std::uint32_t kKeepAliveShift = 17;
 
   net::ConnectionHandle connection;
   SharedText client_id;

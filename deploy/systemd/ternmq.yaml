@@ -13,6 +13,8 @@ auth:
 mqtt:
   # Overlapping subscriptions get a copy each if they have identifiers. Node-RED loses messages otherwise.
   copy_per_subscription_id: true
+  # A tab or line feed in a topic would disconnect every subscriber that is built on libmosquitto.
+  reject_control_characters: true
 # For a three-node cluster (install.md in the manual); identical on all nodes except for advertise and node.name:
 # cluster:
 #   listen: "0.0.0.0:7883"

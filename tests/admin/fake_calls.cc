@@ -61,6 +61,8 @@ CallTable FakeCalls::Table() {
   AddMissing<v1::GetSessionRequest, v1::Session>("GetSession", table);
   AddMissing<v1::ListQueuedMessagesRequest, v1::ListQueuedMessagesResponse>("ListQueuedMessages",
                                                                             table);
+  AddMissing<v1::SkipSessionMessageRequest, v1::SkipSessionMessageResponse>("SkipSessionMessage",
+                                                                            table);
   AddMissing<v1::DeleteSessionRequest, v1::DeleteSessionResponse>("DeleteSession", table);
   AddMissing<v1::ListSubscriptionsRequest, v1::ListSubscriptionsResponse>("ListSubscriptions",
                                                                           table);

@@ -162,7 +162,8 @@ def congest_output(test):
         return test.broker.metric(DROPPED, reason="slow_subscriber") > before
 
     wait_for(is_dropping, "drops", 30)
-    subscriber.ping()  # Reads all that precedes the answer.
+    while subscriber.ping():  # PINGRESP passes the messages that wait for the output.
+        pass
     publisher.publish(topic, "served")
     wait_for(lambda: subscriber.expect(PUBLISH).payload == b"served", "the next message")
 

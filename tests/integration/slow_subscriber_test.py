@@ -93,7 +93,9 @@ class SlowSubscriber(OwnBrokerTest):
         self.check(reader, OUTPUT_BOUND)
         closed = self.stuck_is_closed()
         if not closed:
-            got = len([1 for one in self.stuck.ping() if one.kind == PUBLISH])
+            got = 0
+            while packets := self.stuck.ping():  # PINGRESP passes the messages that wait for the output.
+                got += len([1 for one in packets if one.kind == PUBLISH])
             self.assertEqual(self.dropped(), COUNT - got, "what did not arrive is counted, once")
         self.broker.stop()
 

@@ -30,6 +30,7 @@ tern_test(session
     shard_loops_test.cc
     shared_group_test.cc
     shared_rights_test.cc
+    small_client_test.cc
     stream_queue_test.cc
     stream_reader_test.cc
     stream_retention_test.cc

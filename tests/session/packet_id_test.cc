@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -46,7 +47,7 @@ void AcknowledgeMany(Peer& subscriber, const std::vector<mqtt::PacketId>& ids) {
   SendAll(subscriber, bytes);
 }
 
-void GoesRound(bool durable, PacketIdRange range) {
+void GoesRound(bool durable, PacketIdRange range, bool is_skipped = false) {
   config::Mqtt settings;
   settings.max_inflight = UINT16_MAX;
   settings.max_queued_messages = 100'000;
@@ -81,7 +82,9 @@ void GoesRound(bool durable, PacketIdRange range) {
   }
   EXPECT_EQ(received, range.count);
   const mqtt::PacketId blocking = std::exchange(first, mqtt::PacketId{0});
-  AcknowledgeMany(subscriber, {blocking});
+  if (!is_skipped) AcknowledgeMany(subscriber, {blocking});
+  rig.Pass(std::chrono::seconds(4));
+  EXPECT_EQ(rig.Dropped(DropReason::kUnacknowledged), is_skipped ? 1U : 0U);
   for (const Received& publish : subscriber.TakePublishes()) {
     ++received;
     AcknowledgeMany(subscriber, {publish.packet_id});
@@ -95,6 +98,29 @@ TEST(PacketIds, OfAnEphemeralSessionStopBeforeOneThatIsInUse_MQTT_2_2_1_4) {
 
 TEST(PacketIds, OfADurableSessionStopBeforeOneThatIsInUse_MQTT_2_2_1_4) {
   GoesRound(true, kQueueNumbered);
+}
+
+TEST(PacketIds, OneThatTheClientSkipsIsGivenUp) {
+  GoesRound(false, kConnectionNumbered, true);
+  GoesRound(true, kQueueNumbered, true);
+}
+
+TEST(PacketIds, OnlyAcknowledgementsOfLaterDeliveriesShowASkippedOne) {
+  Inflight inflight(kQueueNumbered);
+  for (const std::uint64_t sequence : {1U, 2U, 20'000U})
+    inflight.Add(sequence, Inflight::State::kAwaitsPuback);
+  inflight.Finish(20'000);
+  for (std::uint64_t later = 1; later < Inflight::kSkippedAfter; ++later) {
+    ASSERT_FALSE(inflight.IsOldestSkipped());
+    inflight.Add(20'000 + later, Inflight::State::kAwaitsPuback);
+    inflight.Finish(20'000 + later);
+  }
+  inflight.Add(30'000, Inflight::State::kAwaitsPuback);
+  for (const std::uint64_t sequence : {1U, 2U}) {
+    EXPECT_TRUE(inflight.IsOldestSkipped());
+    inflight.Finish(sequence);
+  }
+  EXPECT_FALSE(inflight.IsOldestSkipped());
 }
 
 }  // namespace

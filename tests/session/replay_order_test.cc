@@ -24,6 +24,7 @@ class ReplayOrder : public testing::TestWithParam<bool> {
   static Rig::Options SmallOutput() {
     Rig::Options options;
     options.settings.output_high_water = 128 << 10;
+    options.settings.max_output_bytes = kWaitingQos0BytesMax;
     return options;
   }
   static std::string TopicOf(std::size_t number) { return "r/" + std::to_string(1000 + number); }

@@ -119,6 +119,7 @@ struct WindowRig {
     mqtt::Connect connect;
     connect.version = mqtt::Version::k5;
     connect.client_id = id;
+    connect.keep_alive_s = keep_alive_s;
     connect.clean_start = !is_durable;
     connect.properties.session_expiry_s = is_durable ? 1000 : 0;
     connect.properties.receive_maximum = receive_maximum;
@@ -144,6 +145,7 @@ struct WindowRig {
   Rig rig;
   Peer& publisher = rig.Connect("p");
   int published = 0;
+  std::uint16_t keep_alive_s = 0;
 };
 
 // The parameter: the session is durable.
@@ -178,6 +180,41 @@ TEST_P(GrowingWindow, ASlowDeviceStaysAt32) {
       peer.Acknowledge({each});
     }
   }
+}
+
+TEST_P(GrowingWindow, KeepAliveLimitsIt) {
+  WindowRig broker;
+  broker.keep_alive_s = 10;
+  Peer& peer = broker.Join("s", GetParam());
+  broker.Publish(400);
+  EXPECT_EQ(broker.RunRounds(peer, 4).size(), 64U);
+}
+
+TEST_P(GrowingWindow, GrowsForAcknowledgementsAtIntervalsButNotForSlowBatches) {
+  for (const bool is_slow : {false, true}) {
+    WindowRig broker;
+    Peer& peer = broker.Join("s", GetParam());
+    broker.Publish(600);
+    for (int round = 0; round < 4; ++round) {
+      const std::vector<Received> open = peer.TakePublishes();
+      broker.rig.Pass(std::chrono::milliseconds(is_slow ? 100 * std::ssize(open) : 10'000));
+      peer.Acknowledge(open);
+    }
+    EXPECT_EQ(peer.TakePublishes().size(), is_slow ? 32U : 256U);
+  }
+}
+
+TEST_P(GrowingWindow, AnotherBrokersBridgeGets20) {
+  WindowRig broker;
+  mqtt::Connect connect;
+  connect.version = mqtt::Version::k311;
+  connect.bridge = true;
+  connect.client_id = "s";
+  connect.clean_start = !GetParam();
+  Peer& peer = broker.rig.Connect(connect);
+  peer.Subscribe("t", mqtt::QoS::k2);
+  broker.Publish(40, mqtt::QoS::k2);
+  EXPECT_EQ(peer.TakePublishes().size(), 20U);
 }
 
 TEST_P(GrowingWindow, ReceiveMaximumIsFixed) {

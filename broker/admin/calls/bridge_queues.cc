@@ -47,8 +47,7 @@ BridgeQueueFront FindBridgeQueueFront(const replica::StoreView& leaders,
                                       const std::string& client_id) {
   BridgeQueueFront front;
   const replica::SessionRecord* record = leaders.FindSession(client_id);
-  front.found =
-      leaders.OfClient(client_id).leads() && record != nullptr && record->bridge != nullptr;
+  front.found = leaders.OfClient(client_id).leads() && record != nullptr;
   if (!front.found) return front;
   const auto first = FindFirstUndelivered(*record);
   if (!first) return front;
@@ -95,11 +94,11 @@ std::vector<BridgeQueueState> ReadBridgeQueues(const replica::ShardLoop& loop) {
   return queues;
 }
 
-Outcome ReadFirstBridgeMessage(replica::ShardLoop& store, const std::string& name,
-                               std::optional<FirstBridgeMessage>& first) {
+Outcome ReadFirstMessage(replica::ShardLoop& store, const std::string& client_id,
+                         std::optional<FirstBridgeMessage>& first) {
   using Read = std::pair<BridgeQueueFront, std::future<QueueSlice>>;
   // Both steps in one turn: a busy bridge removes the message before the next.
-  auto read = Ask(store.loop(), [&store, client_id = GetBridgeSessionId(name)] {
+  auto read = Ask(store.loop(), [&store, client_id] {
     const BridgeQueueFront front = FindBridgeQueueFront(store.view(), client_id);
     std::promise<QueueSlice> promise;
     Read result(front, promise.get_future());
@@ -112,7 +111,7 @@ Outcome ReadFirstBridgeMessage(replica::ShardLoop& store, const std::string& nam
   });
   if (!read || read->second.wait_for(kPatience) != std::future_status::ready) return TooSlow();
   const BridgeQueueFront& front = read->first;
-  if (!front.found) return ReportUnknownBridge(name);
+  if (!front.found) return {Outcome::Kind::kNotFound, "no session of " + client_id + " was found"};
   if (front.place.next == 0) return {};
   QueueSlice slice = read->second.get();
   if (!slice.readable) {

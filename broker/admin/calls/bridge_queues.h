@@ -32,9 +32,9 @@ struct FirstBridgeMessage {
   std::uint64_t sequence = 0;
   ternmq::admin::v1::BridgeMessage message;
 };
-// Waits for `store`, the loop of the bridge's session. Leaves `first` empty if no message is
+// Waits for `store`, the loop of the session. Leaves `first` empty if no message is
 // undelivered. kNotFound: this node leads no queue of that name.
-Outcome ReadFirstBridgeMessage(replica::ShardLoop& store, const std::string& name,
-                               std::optional<FirstBridgeMessage>& first);
+Outcome ReadFirstMessage(replica::ShardLoop& store, const std::string& client_id,
+                         std::optional<FirstBridgeMessage>& first);
 
 }  // namespace tern::admin

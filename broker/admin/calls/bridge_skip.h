@@ -1,4 +1,4 @@
-// Discards the message that blocks a bridge's queue.
+// Discards the message that blocks the queue of a bridge or a client.
 #pragma once
 
 #include <string>
@@ -13,5 +13,8 @@ namespace tern::admin {
 // broker first gets 2 seconds to acknowledge the message, in which case nothing is discarded.
 Outcome SkipBridgeMessage(replica::ShardLoop& store, const std::string& name,
                           ternmq::admin::v1::BridgeMessage& skipped);
+// The same for a client.
+Outcome SkipSessionMessage(replica::ShardLoop& store, const std::string& client_id,
+                           ternmq::admin::v1::SkippedMessage& skipped);
 
 }  // namespace tern::admin

@@ -5,6 +5,7 @@
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/publish_request.h"
 #include "broker/admin/calls/stored_message.h"
+#include "broker/mqtt/control_characters.h"
 #include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"
 #include "storage/base/fields.h"
@@ -51,6 +52,13 @@ std::string CheckMessageFields(const v1::PublishRequest& request, const NodeCall
     const char* rule = StringRule(user.name());
     if (rule == nullptr) rule = StringRule(user.value());
     if (rule != nullptr) return std::string("user_properties: ") + rule;
+  }
+  if (settings.reject_control_characters) {
+    const std::vector<std::uint8_t> encoded = EncodeMessageProperties(request);
+    const auto properties = mqtt::DecodeForwarded(encoded);
+    if (properties && mqtt::HasControlCharacter(request.topic(), *properties)) {
+      return mqtt::kControlCharacterRule;
+    }
   }
   return {};
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/bridge_skip.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/page.h"
 #include "broker/admin/calls/record_pages.h"
@@ -116,6 +117,11 @@ void AddSessionCalls(NodeCalls& node, CallTable& table) {
                                                 [&node](const auto& request, auto& answer) {
                                                   return Get(node, request.client_id(), answer);
                                                 });
+  table.Add<v1::SkipSessionMessageRequest, v1::SkipSessionMessageResponse>(
+      "SkipSessionMessage", [&node](const auto& request, auto& answer) {
+        return SkipSessionMessage(node.store().OfClient(request.client_id()), request.client_id(),
+                                  *answer.mutable_skipped());
+      });
   table.Add<v1::DeleteSessionRequest, v1::DeleteSessionResponse>(
       "DeleteSession",
       [&node](const auto& request, auto&) { return DeleteSession(node, request.client_id()); });

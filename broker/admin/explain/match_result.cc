@@ -112,7 +112,7 @@ MatchResult::Verdict MatchResult::Judge(const MatchedSubscriber& subscriber, con
       return {kDroppedIndex, ToString(DropReason::kQueueFull), "its queue is full"};
     case session::Forecast::kSlowSubscriber:
       return {kDroppedIndex, ToString(DropReason::kSlowSubscriber),
-              "it reads too slowly, and QoS 0 does not wait; publish and subscribe with QoS 1"};
+              "it reads too slowly, and no more QoS 0 can wait; publish and subscribe with QoS 1"};
     case session::Forecast::kOffline:
       return {kDroppedIndex, ToString(DropReason::kOffline),
               is_bridge ? "the bridge is not connected, and queues no QoS 0; publish with QoS 1 "

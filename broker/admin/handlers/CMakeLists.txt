@@ -13,6 +13,7 @@ tern_library(tern_admin_handlers
     quorum_watch.cc
     rebalance_planner.cc
     rebalance_service.cc
+    session_problems.cc
     shard_calls.cc
     status_calls.cc
     store_watch.cc

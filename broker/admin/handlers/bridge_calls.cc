@@ -120,8 +120,8 @@ class BridgeCalls {
     if (const auto definition = FindDefinition(name)) DescribeBridgeRules(*definition, report);
     if (!report.has_queue()) return {};
     std::optional<FirstBridgeMessage> first;
-    Outcome read =
-        ReadFirstBridgeMessage(node_.store().OfClient(GetBridgeSessionId(name)), name, first);
+    const std::string client_id = GetBridgeSessionId(name);
+    Outcome read = ReadFirstMessage(node_.store().OfClient(client_id), client_id, first);
     if (first) *report.mutable_first_message() = first->message;
     return read.kind() == Outcome::Kind::kNotFound ? Outcome() : read;
   }

@@ -12,6 +12,7 @@
 #include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/bridge_queues.h"
 #include "broker/admin/calls/quota_state.h"
+#include "broker/admin/handlers/session_problems.h"
 #include "broker/admin/sinks/sink_info.h"
 #include "broker/admin/sinks/sink_report.h"
 #include "broker/admin/streams/stream_status.h"
@@ -156,18 +157,22 @@ bool NodeReporter::HasLease() const {
 
 bool NodeReporter::ReadReport(v1::NodeReport& report) const {
   const auto led = AskPerLoop(sources_.calls.store(), [](replica::ShardLoop& loop) {
-    return std::tuple(ReadLedShards(loop.view()), ReadBridgeQueues(loop), ReadLedStreams(loop));
+    return std::tuple(ReadLedShards(loop.view()), ReadBridgeQueues(loop), ReadLedStreams(loop),
+                      FindSessionProblems(loop.view()));
   });
   if (!led) return false;
   report.Clear();
   std::vector<NodeFacts::BridgeQueue> bridge_queues;
   StreamStatus stream_status;
-  for (const auto& [shards, bridges, led_streams] : *led) {
+  v1::NodeFindings session_problems;
+  for (const auto& [shards, bridges, led_streams, of_sessions] : *led) {
+    session_problems.MergeFrom(of_sessions);
     AddLedShards(shards, report);
     for (const BridgeQueueState& each : bridges) bridge_queues.push_back({each.name, each.queue});
     stream_status.Merge(led_streams);
   }
   *report.mutable_findings() = FindProblems(std::move(bridge_queues));
+  report.mutable_findings()->MergeFrom(session_problems);
   {
     const std::scoped_lock lock(counters_->mutex);
     counters_->stream_problems.Check(stream_status, *report.mutable_findings());

@@ -205,6 +205,8 @@ void AddClusterWideCalls(Nodes& nodes, CallTable& table) {
   AddWhereItIsKept<v1::GetSessionRequest, v1::Session>(nodes, "GetSession", table);
   AddWhereItIsKept<v1::ListQueuedMessagesRequest, v1::ListQueuedMessagesResponse>(
       nodes, "ListQueuedMessages", table);
+  AddWhereItIsKept<v1::SkipSessionMessageRequest, v1::SkipSessionMessageResponse>(
+      nodes, "SkipSessionMessage", table);
   table.Add<v1::DeleteSessionRequest, v1::DeleteSessionResponse>(
       "DeleteSession", [&nodes](const auto& request, auto& answer) {
         return DeleteSession(nodes, request, answer);

@@ -41,6 +41,7 @@ inline constexpr ProblemKind
     kMemoryFull{"memory_full", kCritical, "node", "#ternmqmemoryfull"},
     kQueueFull{"queue_full", kWarning, "client", "#ternmqmessagesdropped"},
     kMoreQueuesFull{"queue_full", kWarning, "node", "#ternmqmessagesdropped"},
+    kSessionStuck{"session_stuck", kWarning, "client", "#a-session-is-stuck"},
     kMessagesDropped{"messages_dropped", kWarning, "node", "#ternmqmessagesdropped"},
     kAuthUnavailable{"auth_unavailable", kCritical, "node", "#ternmqauthunavailable"},
     kReloadRefused{"reload_refused", kWarning, "node", "#ternmqreloadrefused"},

@@ -12,13 +12,13 @@ tern_library(tern_leader
     message_clock.cc
     outbox_publisher.cc
     outbox_sender.cc
+    pending_wills.cc
     proposals.cc
     publish_handler.cc
     queue_dispatcher.cc
     queue_pager.cc
     replica_comparer.cc
     retained_reader.cc
-    retained_wills.cc
     retained_writer.cc
     session_gate.cc
     session_import.cc
@@ -36,6 +36,7 @@ tern_library(tern_leader
     stream_pager.cc
     stream_shares.cc
     stream_trimmer.cc
+    stuck_sessions.cc
     subscribe_handler.cc
     subscriber_lists.cc
     work_queue.cc

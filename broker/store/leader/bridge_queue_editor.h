@@ -1,5 +1,5 @@
 // Changes a bridge's queue for the admin API without claiming its session, which the running bridge
-// would claim back at once.
+// would claim back at once. Skip() also serves clients' sessions.
 //
 // Valid for one turn of the store's loop.
 #pragma once

@@ -18,8 +18,10 @@
 #include "broker/store/leader/node_context.h"
 #include "broker/store/leader/owner_table.h"
 #include "broker/store/leader/store_counters.h"
+#include "broker/store/leader/stuck_sessions.h"
 #include "broker/store/leader/subscriber_lists.h"
 #include "broker/store/leader/waiters.h"
+#include "broker/store/retained/recent_writes.h"
 #include "broker/store/retained/retained_clock.h"
 #include "broker/store/retained/retained_view.h"
 #include "broker/store/state/shard.h"
@@ -68,6 +70,8 @@ struct LeaderContext {
   EarlierPicks earlier_picks;
   RetainedView retained;
   RetainedClock retained_clock{shard};
+  RecentWrites recent_writes;
+  StuckSessions stuck_sessions;
   LeaderBodies bodies;
   BodyId last_body_id = 0;
 

@@ -65,6 +65,7 @@ struct Feed {
   bool window_grows = false;
   std::uint16_t window = 0;           // most deliveries in flight
   std::uint16_t proposed_window = 0;  // in the log and not applied; 0: none
+  std::uint16_t keep_alive_s = 0;
   session::SendWindow wanted_window;
   std::uint64_t cursor = 1;  // what has a smaller number was looked at
   session::Inflight inflight{session::kQueueNumbered};
@@ -89,6 +90,8 @@ struct LedSession {
   std::uint32_t subscribes_in_log = 0;              // proposed and not applied
   std::uint32_t enqueues_in_log = 0;                // likewise; counted only with mqtt.queue_qos0
   bool queues_qos0 = false;                         // a bridge with queue.keep_qos0
+  std::uint8_t stuck_connections = 0;               // see StuckSessions
+  std::uint32_t stuck_at = 0;                       // low bits of a sequence number
   std::uint64_t counted = 0;                        // in StoreCounters::queued
   std::unique_ptr<session::SubscriberDrops> drops;  // for the log, while this node leads
   // Where the session stands in the list of copies of the message that `merge_mark` names.

@@ -95,6 +95,10 @@ void OutboxSender::Trim() {
     if (sending_.front().retains) {
       trimming_.push_back(sending_.front());
       urgency = Proposals::Urgency::kNow;
+    } else if (context_.claims_in_log > 0 ||
+               context_.store_counters.claims_behind_wills.Value() > 0) {
+      // A claim may wait for this trim. A later one takes it along.
+      if (ItemOf(done).is_will()) urgency = Proposals::Urgency::kNow;
     }
     sending_.pop_front();
     --next_;
@@ -177,7 +181,7 @@ void OutboxSender::Begin(Sending& sending, const ShardOutbox::Item& item) {
                        value, message->shared_payload());
 }
 
-// The clients of a dead node wait for their wills (RetainedWills): not a commit for each of them.
+// The clients of a dead node wait for their wills (PendingWills): not a commit for each of them.
 void OutboxSender::RetainAhead() {
   const std::size_t end = std::min(sending_.size(), next_ + kRetainedAtOnce);
   if (end == next_ + 1) return;

@@ -60,6 +60,7 @@ void TimeDelivery(const LeaderContext& context, Feed& feed, const SessionRecord&
   session::SendWindow::Limits limits;
   limits.messages =
       std::min<std::uint64_t>(context.settings.max_grown_inflight, queue.messages / 8);
+  limits.messages = session::SendWindow::LimitByKeepAlive(limits.messages, feed.keep_alive_s);
   limits.bytes = std::min<std::uint64_t>(limits.bytes, queue.bytes / 8);
   feed.wanted_window.OnSent({sent.sequence, feed.inflight.outstanding(), sent.cost}, limits,
                             context.now_ms);
@@ -73,6 +74,7 @@ void QueueDispatcher::Open(LedSession& session, std::uint32_t window) {
   feed.open = true;
   feed.window = static_cast<std::uint16_t>(window);
   feed.window_grows = (window & session::ClaimRequest::kWindowGrows) != 0;
+  feed.keep_alive_s = static_cast<std::uint16_t>(window >> session::ClaimRequest::kKeepAliveShift);
   feed.wanted_window = session::SendWindow(feed.window);
   feed.cursor = 1;
   feed.here_up_to = 0;
@@ -429,6 +431,11 @@ void QueueDispatcher::ReadReplays(LedSession& session, std::span<const KeptRepla
     if (!HoldsAllMatches(kept.filter)) return AskElsewhere(session, kept, kReplayPage, spent);
     const RetainedView::Page page =
         context_.retained.ScanBounded(kept.filter, kept.cursor, kReplayPage, context_.now_ms);
+    // RetainedReader delays such a page.
+    if (context_.recent_writes.GetSettledMs(page.messages) > context_.now_ms &&
+        session.feed.live != nullptr) {
+      return AskElsewhere(session, kept, kReplayPage, spent);
+    }
     if (!AddToBatch(session, replays, page, spent)) return;
   }
 }

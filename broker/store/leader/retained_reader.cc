@@ -22,6 +22,9 @@ void RetainedReader::ReadFloor(const session::Ticket& ticket) {
 }
 
 void RetainedReader::Flush() {
+  while (GetNextDeadline() <= context_.now_ms) {
+    context_.events.Submit(std::move(delayed_pages_.extract(delayed_pages_.begin()).mapped()));
+  }
   // A deposed leader's version could lie below its successor's floors, and subscribers would skip a
   // message that they are owed (G3).
   const std::vector<RetainedWriter::Answer> answers = writer_.TakeUnloggedAnswers();
@@ -33,12 +36,21 @@ void RetainedReader::SendPage(const request::ScanRetained& request) {
   // The page may go to another node, in one frame.
   RetainedView::Page page =
       context_.retained.ScanBounded(request.filter, request.cursor, request.count, context_.now_ms);
-  context_.events.Submit(
-      {request.connection,
-       event::RetainedPage{request.scan, std::move(page.messages), std::move(page.next)}});
+  NoteReader();
+  const std::int64_t due_ms = context_.recent_writes.GetSettledMs(page.messages);
+  Event response{request.connection,
+                 event::RetainedPage{request.scan, std::move(page.messages), std::move(page.next)}};
+  if (due_ms <= context_.now_ms) return context_.events.Submit(std::move(response));
+  delayed_pages_.emplace(due_ms, std::move(response));
+}
+
+// A single node does not wait: its live copies cross no network.
+void RetainedReader::NoteReader() {
+  if (!context_.node.nodes.is_standalone()) context_.recent_writes.NoteReader(context_.now_ms);
 }
 
 void RetainedReader::SendFloor(const session::Ticket& ticket) {
+  NoteReader();
   session::RetainedFloor floor;
   const std::uint64_t sequence = context_.state->retained_sequence().last();
   if (const auto version = context_.retained_clock.ReadFloor(sequence, context_.now_ms)) {

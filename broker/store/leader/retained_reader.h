@@ -3,6 +3,8 @@
 // logged.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <vector>
 
 #include "broker/store/leader/leader_context.h"
@@ -20,6 +22,13 @@ class RetainedReader {
   void ReadFloor(const session::Ticket& ticket);
   // Requests a read index for all that waits.
   void Flush();
+  void StepDown() {
+    queue_.Clear();
+    delayed_pages_.clear();
+  }
+  [[nodiscard]] std::int64_t GetNextDeadline() const {
+    return delayed_pages_.empty() ? INT64_MAX : delayed_pages_.begin()->first;
+  }
   [[nodiscard]] ReadIndexQueue& queue() { return queue_; }
 
  private:
@@ -27,12 +36,14 @@ class RetainedReader {
   template <typename Argument>
   void RunConfirmed(void (RetainedReader::*read)(const Argument&), const Argument& argument);
   void SendPage(const request::ScanRetained& request);
+  void NoteReader();
   void SendFloor(const session::Ticket& ticket);
   void SendVersions(const std::vector<RetainedWriter::Answer>& answers);
 
   LeaderContext& context_;
   RetainedWriter& writer_;
   ReadIndexQueue queue_;
+  std::multimap<std::int64_t, Event> delayed_pages_;  // by when they are due; see RecentWrites
 };
 
 }  // namespace tern::replica

@@ -48,6 +48,7 @@ void RetainedWriter::Set(const mqtt::MessageView& message, const SharedBytes& sh
     }
     Count();
     if (ticket.number != 0 && !mqtt::IsError(reason)) {
+      context_.recent_writes.NoteWrite(message.topic, context_.now_ms);
       return AnswerUnlogged(message.topic, ticket);
     }
   } else if (const auto fitting = FitIntoLimits(message, of_outbox)) {
@@ -204,6 +205,7 @@ void RetainedWriter::LogShown(std::string_view topic) {
 void RetainedWriter::OnApplied(const RetainProposal& proposal, const Applied& applied) {
   const bool newest = context_.retained.Applied(proposal.topic, proposal.order);
   const bool taken = applied.outcome == Applied::Outcome::kDone;
+  if (taken && !proposal.shown) context_.recent_writes.NoteWrite(proposal.topic, context_.now_ms);
   if (newest && taken) {
     const auto& values = context_.state->retained().values();
     const auto found = values.find(proposal.topic);

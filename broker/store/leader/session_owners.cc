@@ -127,7 +127,7 @@ void SessionOwners::Begin(LedClient& client, session::ClaimRequest request) {
   client.recorded = request.expiry_s > 0 || request.will || request.presence ||
                     client.session != nullptr || client.in_log > 0 ||
                     context_.state->sessions().FindClient(client.id) != nullptr ||
-                    RetainedWillOf(client);
+                    FindPendingWill(client);
   if (client.recorded) {
     ProposeOpen(client, request);
     return;
@@ -193,13 +193,13 @@ void SessionOwners::OnApplied(const OpenProposal& proposal, const Applied& appli
 }
 
 void SessionOwners::GrantAfterWill(LedClient& client, const Opened& opened) {
-  const auto will = RetainedWillOf(client);
+  const auto will = FindPendingWill(client);
   if (!will) return Grant(client, opened);
   const bool first = behind_wills_.insert_or_assign(*will, opened).second;
   if (first) context_.store_counters.claims_behind_wills.Add(1);
 }
 
-std::optional<std::uint64_t> SessionOwners::RetainedWillOf(const LedClient& client) {
+std::optional<std::uint64_t> SessionOwners::FindPendingWill(const LedClient& client) {
   wills_.Follow(context_.state->outbox());
   return wills_.Of(client.id.view());
 }
@@ -240,9 +240,11 @@ void SessionOwners::End(LedClient& client, const session::EndRequest& request) {
   }
   // It was never accepted [MQTT-3.1.2-8]. With a will for each try that gives up, a fleet would
   // keep the outbox as long as it is.
-  const bool gave_up = !client.open && RetainedWillOf(client);
+  const bool gave_up = !client.open && FindPendingWill(client);
   if (request.reason == session::DisconnectReason::kServerShutdown) {
     context_.RecordDisconnect(client.id.view(), request.reason);
+  } else if (client.session != nullptr) {
+    context_.stuck_sessions.NoteConnectionEnd(*context_.state, *client.session, context_.now_ms);
   }
   Disconnect(client);
   if (client.recorded) {

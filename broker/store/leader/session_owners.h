@@ -6,7 +6,7 @@
 //          it is another user's and the claim protects sessions -> refused
 //          it needs room that its tenant lacks -> refused
 //          a bridge claims it and another reactor owns it -> refused, unless it is a restore
-//          its last will has RETAIN and is in the outbox -> granted when that is trimmed
+//          its last will is in the outbox -> granted when that is trimmed
 //          it has presence and the outbox is long -> granted when that has become short
 //   end:   an entry closes it; the shard publishes, keeps or drops the will and the session
 //
@@ -25,9 +25,9 @@
 #include "broker/store/leader/client_table.h"
 #include "broker/store/leader/leader_context.h"
 #include "broker/store/leader/led_session.h"
+#include "broker/store/leader/pending_wills.h"
 #include "broker/store/leader/proposals.h"
 #include "broker/store/leader/queue_dispatcher.h"
-#include "broker/store/leader/retained_wills.h"
 #include "broker/store/protocol/request.h"
 
 namespace tern::replica {
@@ -95,7 +95,7 @@ class SessionOwners {
   void RefuseBridge(const LedClient& client, net::ConnectionHandle connection);
   void LogReplacedSession(const LedClient& client, std::string_view new_user);
   void Begin(LedClient& client, session::ClaimRequest request);
-  [[nodiscard]] std::optional<std::uint64_t> RetainedWillOf(const LedClient& client);
+  [[nodiscard]] std::optional<std::uint64_t> FindPendingWill(const LedClient& client);
   void GrantAfterWill(LedClient& client, const Opened& opened);
   void Grant(LedClient& client, const Opened& opened);
   void Disconnect(LedClient& client);
@@ -114,7 +114,7 @@ class SessionOwners {
   ClientTable clients_;
   std::optional<std::string> restored_;  // the last client identifier that Restore() has seen
   std::optional<std::string> checked_;   // likewise for CloseUnresumed()
-  RetainedWills wills_;
+  PendingWills wills_;
   std::map<std::uint64_t, Opened> behind_wills_;  // by the number of the will
   // With the number up to which the outbox must be trimmed; rising.
   std::deque<std::pair<std::uint64_t, Opened>> behind_events_;

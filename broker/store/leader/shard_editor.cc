@@ -33,9 +33,15 @@ void ShardEditor::DropGroupMessages(std::string_view client_id) {
 }
 
 std::optional<BridgeQueueEditor> ShardEditor::EditBridgeQueue(std::string_view client_id) {
+  auto editor = EditQueue(client_id);
+  if (editor && context_.state->sessions().FindClient(client_id)->bridge == nullptr) editor.reset();
+  return editor;
+}
+
+std::optional<BridgeQueueEditor> ShardEditor::EditQueue(std::string_view client_id) {
   if (!gate_.is_open()) return std::nullopt;
   const SessionRecord* const record = context_.state->sessions().FindClient(client_id);
-  if (record == nullptr || !record->durable || record->bridge == nullptr) return std::nullopt;
+  if (record == nullptr || !record->durable) return std::nullopt;
   return BridgeQueueEditor(*this, *owners_.Find(record->id), *record);
 }
 

@@ -37,6 +37,8 @@ class ShardEditor {
   void DropGroupMessages(std::string_view client_id);
   // Empty if the session is not a bridge's, or this node does not serve it now.
   [[nodiscard]] std::optional<BridgeQueueEditor> EditBridgeQueue(std::string_view client_id);
+  // The same for any durable session.
+  [[nodiscard]] std::optional<BridgeQueueEditor> EditQueue(std::string_view client_id);
   // Outlives the editor.
   [[nodiscard]] session::Tracer& tracer();
 

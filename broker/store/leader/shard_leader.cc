@@ -107,7 +107,7 @@ void ShardLeader::StepDown() {
   dispatcher_.Abandon();
   outbox_.Abandon();
   pager_.Abandon();
-  retained_reader_.queue().Clear();
+  retained_reader_.StepDown();
   retained_writer_.StepDown();
   gate_.StepDown();
   streams_.StepDown();
@@ -197,7 +197,7 @@ std::int64_t ShardLeader::GetNextDeadline() const {
       {clock_.GetNextDeadline(), message_clock_.GetNextDeadline(),
        retained_writer_.GetNextDeadline(), dispatcher_.live_hold().GetNextDeadline(),
        body_writer_.GetNextDeadline(), streams_.GetNextDeadline(),
-       expiry_sweeper_.GetNextDeadline(),
+       expiry_sweeper_.GetNextDeadline(), retained_reader_.GetNextDeadline(),
        context_.bodies.pending_bytes == 0 ? INT64_MAX : context_.now_ms + kChunkRetryMs});
 }
 

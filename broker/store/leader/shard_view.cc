@@ -43,6 +43,11 @@ const SessionRecord* ShardView::FindSession(std::string_view client_id) const {
   return record != nullptr && record->durable ? record : nullptr;
 }
 
+std::vector<StuckSession> ShardView::ListStuckSessions() const {
+  if (!leads()) return {};
+  return context_->stuck_sessions.List(state(), now_ms());
+}
+
 std::uint64_t ShardView::CountBacklogBytes() const {
   constexpr std::uint64_t kPackedEntryBytes = 3;
   const ShardTotals& totals = state().totals();

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
 #include "broker/net/connection_handle.h"
 #include "broker/store/leader/store_counters.h"
@@ -21,6 +22,7 @@ class SessionOwners;
 class ShardClock;
 class StreamHandler;
 struct LeaderContext;
+struct StuckSession;
 
 class ShardView {
  public:
@@ -43,6 +45,8 @@ class ShardView {
   [[nodiscard]] net::ConnectionHandle ConnectionOf(std::string_view client_id) const;
   // Null if the client has no durable session.
   [[nodiscard]] const SessionRecord* FindSession(std::string_view client_id) const;
+  // Empty unless it leads.
+  [[nodiscard]] std::vector<StuckSession> ListStuckSessions() const;
   // Memory of the queued messages, with the index of those that are paged out.
   [[nodiscard]] std::uint64_t CountBacklogBytes() const;
   // The reply to a streams::call::Describe of all streams; empty unless it leads.

@@ -10,7 +10,7 @@ struct StoreCounters {
   Gauge subscriptions;         // durable
   Gauge queued;                // deliveries that durable sessions are owed
   Gauge claims_queued;         // see ClaimQueue
-  Gauge claims_behind_wills;   // see RetainedWills
+  Gauge claims_behind_wills;   // see PendingWills
   Gauge claims_behind_events;  // see SessionOwners
   Gauge retained;
   Gauge presence_retained;

@@ -90,7 +90,7 @@ groups:
           description: "{{ $value }} restarts in the last 15 minutes."
 
       - alert: TernmqMessagesDropped
-        expr: instance_reason:ternmq_messages_dropped:increase15m{reason=~"queue_full|slow_subscriber|handoff_full|quota|too_large"} > 0
+        expr: instance_reason:ternmq_messages_dropped:increase15m{reason=~"queue_full|slow_subscriber|handoff_full|quota|too_large|unacknowledged"} > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is dropping messages: {{ $labels.reason }}"

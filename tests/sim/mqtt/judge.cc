@@ -22,6 +22,8 @@ class Court {
       Repeated(session);
       Overtaken(session);
       Strangers(session);
+      CheckWillOrder(session);
+      CheckOrderAfterRetained(session);
     }
     Groups();
     Owners();
@@ -337,6 +339,59 @@ class Court {
       if (story_[place].kind == Kind::kTrouble) return story_[place].at;
     }
     return story_[*connection.gone].at;
+  }
+
+  // G6. A failover, like a reconnect of the subscriber, lets QoS 0 pass what is queued.
+  void CheckWillOrder(const Session& session) {
+    for (const auto& [number, connection] : ledger_.connections) {
+      const std::optional<Message>& will = story_[connection.opened].message;
+      if (!will || !connection.connack || !session.got.contains(*will)) continue;
+      const Place will_got = session.got.at(*will).front();
+      for (const auto& [message, places] : session.got) {
+        if (message.publisher != connection.client || places.front() > will_got) continue;
+        const auto sent = ledger_.sent.find(message);
+        if (sent == ledger_.sent.end() || story_[sent->second.first].conn <= number) continue;
+        const Place subscriber_opened = ledger_.connections.at(story_[will_got].conn).opened;
+        if (message.qos == 0 &&
+            (subscriber_opened > connection.opened || HasFailover(connection.opened, will_got))) {
+          continue;
+        }
+        Add("G6", "will overtaken",
+            session.client + " got " + will->Text() + " behind " + message.Text(),
+            {places.front(), will_got});
+      }
+    }
+  }
+
+  // G7, within its bound for the delay of a live copy.
+  void CheckOrderAfterRetained(const Session& session) {
+    constexpr Micros kLiveCopyMax = 200 * kMillisecond;
+    for (const auto& [newer, copies] : session.got) {
+      const Place stored = copies.front();
+      if (!story_[stored].retain || !ledger_.sent.contains(newer)) continue;
+      for (const auto& [older, places] : session.got) {
+        const Place live = places.front();
+        if (live <= stored || older.publisher != newer.publisher || older.topic != newer.topic)
+          continue;
+        const auto sent = ledger_.sent.find(older);
+        if (sent == ledger_.sent.end()) continue;
+        const Place first = sent->second.first;
+        if (!story_[first].retain || sent->second.sends.back() > ledger_.sent.at(newer).first)
+          continue;
+        if (story_[live].at - story_[first].at >= kLiveCopyMax || HasFailover(first, live))
+          continue;
+        Add("G7", "stepped back",
+            session.client + " got " + older.Text() + " behind the retained " + newer.Text(),
+            {stored, live});
+      }
+    }
+  }
+
+  [[nodiscard]] bool HasFailover(Place from, Place to) const {
+    for (Place place = from; place < to; ++place) {
+      if (story_[place].kind == Kind::kLeads || story_[place].kind == Kind::kCrash) return true;
+    }
+    return false;
   }
 
   struct Write {

@@ -92,6 +92,35 @@ Message M(std::uint32_t number, int qos = 1, const std::string& topic = "n/1") {
   return {"p", topic, qos, number};
 }
 
+TEST(JudgeOfState, AnOldWillComesBeforeTheNextConnectionsMessages) {
+  for (const bool is_in_order : {true, false}) {
+    Teller teller;
+    const std::uint32_t reader = teller.Opens("s", true);
+    teller.Subscribes("s", reader, "#");
+    const Message will = M(1, 1, "w/1");
+    const Message birth = M(1, 0);
+    teller.Gone("p", teller.Opens("p", false, false, will));
+    teller.Publishes(teller.Opens("p", false), birth);
+    teller.Gets("s", reader, is_in_order ? will : birth);
+    teller.Gets("s", reader, is_in_order ? birth : will);
+    EXPECT_EQ(teller.Found(), is_in_order ? Kinds{} : Kinds{"will overtaken"});
+  }
+}
+
+TEST(JudgeOfState, NoOlderValueFollowsARetainedOne) {
+  for (const bool is_in_order : {true, false}) {
+    Teller teller;
+    const std::uint32_t writer = teller.Opens("p", false);
+    teller.Publishes(writer, M(1, 0), true);
+    teller.Publishes(writer, M(2, 0), true);
+    const std::uint32_t reader = teller.Opens("s", false);
+    teller.Subscribes("s", reader, "#");
+    teller.Gets("s", reader, M(is_in_order ? 1 : 2, 0)).retain = true;
+    teller.Gets("s", reader, M(is_in_order ? 2 : 1, 0));
+    EXPECT_EQ(teller.Found(), is_in_order ? Kinds{} : Kinds{"stepped back"});
+  }
+}
+
 class JudgeDelivery : public ::testing::Test {
  protected:
   JudgeDelivery() {

@@ -1,10 +1,10 @@
-#include "broker/store/leader/retained_wills.h"
+#include "broker/store/leader/pending_wills.h"
 
 #include <algorithm>
 
 namespace tern::replica {
 
-void RetainedWills::Follow(const ShardOutbox& outbox) {
+void PendingWills::Follow(const ShardOutbox& outbox) {
   const std::uint64_t trimmed = outbox.trimmed_up_to();
   while (!clients_.empty() && clients_.begin()->first <= trimmed) {
     const auto& [number, client_id] = *clients_.begin();
@@ -14,13 +14,13 @@ void RetainedWills::Follow(const ShardOutbox& outbox) {
   seen_up_to_ = std::max(seen_up_to_, trimmed);
   for (; seen_up_to_ < outbox.last_number(); ++seen_up_to_) {
     const ShardOutbox::Item& item = outbox.items()[seen_up_to_ - trimmed];
-    if (!item.is_will() || !item.message->view().retain) continue;
+    if (!item.is_will()) continue;
     clients_.emplace(item.number, item.client_id);
     last_[item.client_id] = item.number;
   }
 }
 
-std::optional<std::uint64_t> RetainedWills::Of(std::string_view client_id) const {
+std::optional<std::uint64_t> PendingWills::Of(std::string_view client_id) const {
   const auto found = last_.find(client_id);
   if (found == last_.end()) return std::nullopt;
   return found->second;

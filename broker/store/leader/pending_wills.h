@@ -1,6 +1,6 @@
-// Whose wills with RETAIN are in the outbox of one shard.
+// Whose wills are in the outbox of one shard.
 //
-// Until its trim is applied such a will may still be stored, or be sent again by the next leader.
+// Until its trim is applied a will may still be in flight, or be sent again by the next leader.
 // Its client must not come back before: "offline" would follow "online", and stay (G4, G7).
 // Bounded by the outbox.
 #pragma once
@@ -16,7 +16,7 @@
 
 namespace tern::replica {
 
-class RetainedWills {
+class PendingWills {
  public:
   // Takes note of what has come into the outbox, and has left it, since the last call.
   void Follow(const ShardOutbox& outbox);

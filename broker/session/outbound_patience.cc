@@ -1,0 +1,55 @@
+// The part of Outbound that decides how long to wait for a client that reads slowly or leaves a
+// delivery unacknowledged.
+
+#include <algorithm>
+
+#include "broker/session/outbound.h"
+#include "broker/session/replay_limits.h"
+#include "broker/session/sessions.h"
+
+namespace tern::session {
+namespace {
+
+// A client whose output has not drained for this long has stopped reading.
+constexpr std::uint16_t kNotReadingSeconds = 10;
+// A fast client may only be late with one acknowledgement.
+constexpr std::uint64_t kSkippedGraceMs = 3000;
+
+}  // namespace
+
+std::uint16_t Outbound::GetShortTime() const noexcept {
+  return static_cast<std::uint16_t>(sessions_.now_ms() / 1000);
+}
+
+bool Outbound::CanQueueQos0() const noexcept {
+  if (connection_.output_ended()) return false;
+  const std::uint32_t messages = state_ == nullptr ? 0 : state_->waiting_qos0;
+  const std::uint32_t bytes = state_ == nullptr ? 0 : state_->waiting_qos0_bytes;
+  if (state_ != nullptr && state_->replay_backlog && bytes < kWaitingQos0BytesMax) return true;
+  // A bridge's queue.keep_qos0 decides whether bursts are worth its link.
+  if (is_own_bridge_) return messages > 0 && bytes < kWaitingQos0BytesMax;
+  if (messages > 0 &&
+      static_cast<std::uint16_t>(GetShortTime() - state_->read_s) > kNotReadingSeconds) {
+    return false;
+  }
+  const config::Mqtt& settings = sessions_.settings();
+  return messages < settings.max_queued_messages &&
+         bytes < std::min<std::uint64_t>(
+                     {settings.max_queued_bytes, settings.max_output_bytes, INT32_MAX}) &&
+         sessions_.HasMemoryForBursts();
+}
+
+// A bridge passes its packet identifiers on to the remote broker, and reconnects instead.
+std::uint64_t Outbound::GetSkippedDeadlineMs() const noexcept {
+  if (state_ == nullptr || is_own_bridge_ || !state_->inflight.IsOldestSkipped()) return UINT64_MAX;
+  return state_->progress_ms + kSkippedGraceMs;
+}
+
+void Outbound::DropSkipped() {
+  while (state_->inflight.IsOldestSkipped()) {
+    Drop(DropReason::kUnacknowledged, {});
+    Finish(state_->inflight.oldest(), mqtt::Reason::kUnspecifiedError);
+  }
+}
+
+}  // namespace tern::session

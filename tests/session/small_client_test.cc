@@ -1,0 +1,108 @@
+// Subscribers that are slow or strict, and the order in which they see a device's state.
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "broker/mqtt/control_characters.h"
+#include "broker/store/retained/recent_writes.h"
+#include "tests/session/rig.h"
+
+namespace tern::session {
+namespace {
+
+TEST(ControlCharacters, AreFoundAtEveryPosition) {
+  for (std::size_t at = 0; at < 18; ++at) {
+    for (const char* bad : {"\x01", "\t", "\x1F", "\x7F", "\xC2\x80", "\xC2\x9F", "\xEF\xB7\x90",
+                            "\xEF\xB7\xAF", "\xEF\xBF\xBE", "\xF4\x8F\xBF\xBF"}) {
+      EXPECT_TRUE(mqtt::HasControlCharacter(std::string(17, 'a').insert(at, bad))) << bad;
+    }
+    for (const char* good :
+         {" ", "~", "\xC2\xA0", "\xEF\xB7\xB0", "\xEF\xBF\xBD", "\xF0\x9F\x98\x80"}) {
+      EXPECT_FALSE(mqtt::HasControlCharacter(std::string(17, 'a').insert(at, good))) << good;
+    }
+  }
+}
+
+TEST(ControlCharacters, ReachSubscribersUnlessTheyAreRejected) {
+  for (const bool rejects : {false, true}) {
+    config::Mqtt settings;
+    settings.reject_control_characters = rejects;
+    Rig rig({.settings = settings});
+    Peer& subscriber = rig.Connect("s");
+    subscriber.Subscribe("#", mqtt::QoS::k0);
+    rig.Connect("topic").Publish("a\tb", "x");
+    mqtt::Publish publish;
+    publish.topic = "t";
+    publish.properties.content_type = "text\n";
+    rig.Connect("property").Send(publish);
+    mqtt::Connect connect;
+    connect.client_id = "will";
+    connect.will.emplace();
+    connect.will->topic = "a\tb";
+    Peer& device = rig.Open();
+    device.Send(connect);
+    device.Close();
+    EXPECT_EQ(subscriber.TakePublishes().size(), rejects ? 0U : 3U);
+  }
+}
+
+TEST(Qos0Burst, WaitsUntilTheSubscriberHasStoppedReading) {
+  for (const std::uint32_t expiry_s : {0U, 100U}) {
+    Rig rig;
+    Peer& host = rig.Connect("host", mqtt::Version::k5, true, expiry_s);
+    host.Subscribe("t", mqtt::QoS::k0);
+    host.StopReading();
+    Peer& edge = rig.Connect("edge");
+    for (int i = 0; i < 100; ++i) edge.Publish("t", std::to_string(i) + std::string(40'000, ' '));
+    rig.Pass(std::chrono::seconds(12));
+    edge.Publish("t", "late");
+    EXPECT_EQ(rig.Dropped(DropReason::kSlowSubscriber), 1U);
+    host.GoOnReading();
+    int next = 0;
+    for (const Received& each : host.TakePublishes()) EXPECT_EQ(std::stoi(each.payload), next++);
+    EXPECT_EQ(next, 100);
+  }
+}
+
+TEST(OldWill, DelaysConnackUntilEveryShardHasIt_G6) {
+  Rig rig({.settings = {}, .workers = 4});
+  std::string id = "s";
+  while (replica::ShardOf(id, 4) == replica::ShardOf("device", 4)) id += 's';
+  Peer& subscriber = rig.Connect(id, mqtt::Version::k5, true, 100);
+  subscriber.Subscribe("status", mqtt::QoS::k1);
+  mqtt::Connect connect;
+  connect.client_id = "device";
+  connect.will.emplace();
+  connect.will->topic = "status";
+  connect.will->qos = mqtt::QoS::k1;
+  rig.Connect(connect);
+  rig.HoldShard(replica::ShardOf(id, 4));
+  Peer& device = rig.Open();
+  device.Send(connect);
+  device.Publish("status", "online");
+  EXPECT_FALSE(device.NextType());
+  rig.GoOn();
+  const std::vector<Received> got = subscriber.TakePublishes();
+  ASSERT_EQ(got.size(), 2U);
+  EXPECT_EQ(got.back().payload, "online");
+}
+
+TEST(RecentWrites, AValueWaitsOnlyForAnOlderOneThatNoFloorCovers_G7) {
+  mqtt::MessageView view;
+  view.topic = "t";
+  const std::vector<MessageRef> page{MessageRef(view)};
+  replica::RecentWrites writes;
+  writes.NoteWrite("t", 1);
+  writes.NoteReader(2);
+  writes.NoteWrite("other", 3);
+  writes.NoteWrite("t", 4);
+  EXPECT_LT(writes.GetSettledMs(page), 4);
+  writes.NoteWrite("t", 5);
+  EXPECT_EQ(writes.GetSettledMs(page), 4 + replica::RecentWrites::kLiveCopyMs);
+}
+
+}  // namespace
+}  // namespace tern::session

@@ -1,0 +1,44 @@
+"""A message that stops a subscriber is a listed problem, and `ternctl sessions skip` discards it."""
+
+import os
+import subprocess
+import sys
+import unittest
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "..", "integration"))
+
+from harness import BrokerProcess, main, wait_for  # noqa: E402
+from raw_client import PUBACK, RawClient  # noqa: E402
+from support.admin_port import ask  # noqa: E402
+
+
+class StuckSession(unittest.TestCase):
+    def test_the_message_is_named_and_skipped(self):
+        broker = self.enterContext(BrokerProcess(settings={"auth.allow_anonymous": True, "mqtt.reject_control_characters": True}))
+
+        def connect():
+            return self.enterContext(RawClient(broker.port, 4, "logger", clean=False))
+
+        def ternctl(*words):
+            command = [os.environ["TERNCTL"], "--endpoint", f"127.0.0.1:{broker.admin_port}", *words]
+            return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60).stdout
+
+        client = connect()
+        client.subscribe("home/#", qos=1)
+        self.assertIn("no undelivered message", ternctl("sessions", "skip", "logger"))
+        self.assertIn("no session of nobody", ternctl("sessions", "skip", "nobody"))
+        for topic, status in ("home/\t", 400), ("home/poison", 200), ("home/next", 200):
+            self.assertEqual(ask(broker, "POST", "/publish", {"topic": topic, "text": "ab", "qos": 1})[0], status)
+        for _ in range(3):
+            client.expect_publish(topic="home/poison")
+            client = connect()
+        wait_for(lambda: "home/poison" in ternctl("health"), "the problem", 60, 0.2)
+        self.assertEqual(ternctl("sessions", "skip", "logger"), "skipped home/poison (QoS 1, 2 bytes)\n")
+        client = connect()
+        client.ack(PUBACK, client.expect_publish(topic="home/next").packet_id)
+        wait_for(lambda: "home/poison" not in ternctl("health"), "the end of the problem", 60, 0.2)
+
+
+if __name__ == "__main__":
+    main()
