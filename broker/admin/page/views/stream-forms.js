@@ -52,7 +52,8 @@ export function listDeadLetterActions (makeUrl, consumer, { reasonHint, retryTex
     ],
     action,
     danger: true,
-    submit: async (values) => showToast(describeResult(await post(makeUrl(route), omitEmpty(values))))
+    submit: async ({ offsets, ...values }) =>
+      showToast(describeResult(await post(makeUrl(route), omitEmpty({ ...values, offsets: offsets.replaceAll(' ', '') }))))
   }), { disabled: Number(consumer.dead_letters) === 0 }]
   return [
     makeAction('Retry', 'retry', [retryText, ' Leave the fields empty to retry all of them.']),
