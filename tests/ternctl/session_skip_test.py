@@ -37,7 +37,7 @@ class StuckSession(unittest.TestCase):
         self.assertEqual(ternctl("sessions", "skip", "logger"), "skipped home/poison (QoS 1, 2 bytes)\n")
         client = connect()
         client.ack(PUBACK, client.expect_publish(topic="home/next").packet_id)
-        wait_for(lambda: "home/poison" not in ternctl("health"), "the end of the problem", 60, 0.2)
+        wait_for(lambda: "home/poison" not in str(ask(broker, "GET", "/problems")[1]["problems"]), "its end", 60, 0.2)
 
 
 if __name__ == "__main__":

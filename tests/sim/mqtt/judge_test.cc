@@ -376,7 +376,7 @@ TEST_F(JudgeRetained, TheOldValueDoesNotComeLast) {
   Sets(1);
   Sets(2);
   Reads({2, 1});
-  EXPECT_EQ(t_.Found(), Kinds{"stale retained"});
+  EXPECT_EQ(t_.Found(), (Kinds{"stepped back", "stale retained"}));
 }
 
 TEST_F(JudgeRetained, NothingIsStaleWhereSomethingWasSet) {
