@@ -19,6 +19,7 @@ tern_library(tern_session
     fanout.cc
     floor_table.cc
     full_queues.cc
+    global_backlog.cc
     handoff.cc
     inbound.cc
     inbound_hooks.cc

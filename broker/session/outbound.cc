@@ -49,6 +49,7 @@ Outbound::~Outbound() {
   counters.inflight.Add(-static_cast<std::int64_t>(outstanding()));
   if (state_->queue == nullptr) return;
   const auto& queue = *state_->queue;
+  for (const Queued& each : queue) Charge(each, -tenancy::Amount{1, each.message->cost()});
   counters.queued.Add(-static_cast<std::int64_t>(queue.size()));
   counters.queued_bytes.Add(-static_cast<std::int64_t>(state_->queued_bytes));
   if (!durable_) {
@@ -494,7 +495,8 @@ Forecast Outbound::ForecastDelivery(QoS qos, std::string_view topic) const {
   if (settings.max_queued_messages == 0) return Forecast::kQueueFull;
   // The size of the message is not known, so it is taken to be that of the last one.
   const std::size_t cost = idle() ? 0 : state_->queue->back().message->cost();
-  if (!IsQueueFull(cost) && !ExceedsShare(tenancy::SplitTopic(topic).tenant, cost)) {
+  const std::string_view payer = FindPayer(topic);
+  if (payer.empty() ? !IsQueueFull(cost) : FindRoom(payer, cost) == tenancy::QueueRoom::kFree) {
     return Forecast::kQueued;
   }
   if (state_->queue->front().expires_at_ms <= sessions_.now_ms()) return Forecast::kQueued;
@@ -536,11 +538,8 @@ void Outbound::Push(Queued queued, std::size_t ahead_of) {
   sessions_.counters().queued.Add(1);
   sessions_.counters().queued_bytes.Add(static_cast<std::int64_t>(cost));
   if (state_->queue == nullptr) state_->queue = std::make_unique<Queue>();
-  if (mount_ != nullptr) {
-    owner().WatchMemory();
-  } else if (!queued.live_qos0) {
-    state_->queue->tenants.Add(queued.message->view().topic, {1, cost});
-  }
+  owner().WatchMemory();
+  Charge(queued, {1, cost});
   if (sessions_.tracer().on() && !queued.is_release) [[unlikely]]
     Trace(TraceStep::kQueued, queued);
   auto& queue = *state_->queue;
@@ -569,9 +568,8 @@ void Outbound::Uncount(const Queued& queued) {
   if (queued.live_qos0) {
     --state_->waiting_qos0;
     state_->waiting_qos0_bytes -= static_cast<std::uint32_t>(cost);
-  } else if (mount_ == nullptr && !idle()) {
-    state_->queue->tenants.Add(queued.message->view().topic, -tenancy::Amount{1, cost});
   }
+  Charge(queued, -tenancy::Amount{1, cost});
   sessions_.counters().queued.Add(-1);
   sessions_.counters().queued_bytes.Add(-static_cast<std::int64_t>(cost));
 }
@@ -606,10 +604,7 @@ bool Outbound::IsQueueFull(std::size_t cost) const {
 }
 
 bool Outbound::MakeRoom(std::string_view topic, std::size_t cost) {
-  if (mount_ == nullptr && tenancy::HasPrefix(topic) &&
-      !MakeRoomInShare(tenancy::SplitTopic(topic).tenant, cost)) {
-    return false;
-  }
+  if (const auto payer = FindPayer(topic); !payer.empty()) return MakeRoomInShare(payer, cost);
   const config::Mqtt& settings = sessions_.settings();
   if (IsQueueFull(cost)) RemoveExpired();
   while (IsQueueFull(cost)) {

@@ -249,9 +249,11 @@ class Outbound {
   void Uncount(const Queued& queued);
   [[nodiscard]] bool IsQueueFull(std::size_t cost) const;
   [[nodiscard]] bool MakeRoom(std::string_view topic, std::size_t cost);
-  // Of a global client's queue (outbound_tenants.cc).
-  [[nodiscard]] bool ExceedsShare(std::string_view tenant, std::size_t cost) const;
+  // Of a global client's queue (outbound_tenants.cc). FindPayer() is empty if it has no share.
+  [[nodiscard]] std::string_view FindPayer(std::string_view topic) const;
+  [[nodiscard]] tenancy::QueueRoom FindRoom(std::string_view tenant, std::size_t cost) const;
   [[nodiscard]] bool MakeRoomInShare(std::string_view tenant, std::size_t cost);
+  void Charge(const Queued& queued, const tenancy::Amount& change);
   void RemoveExpired();
   void ForgetOwed(std::uint64_t sequence);
   void Finish(std::uint64_t sequence, mqtt::Reason reason);

@@ -32,6 +32,7 @@ bool Outbound::CanQueueQos0() const noexcept {
       static_cast<std::uint16_t>(GetShortTime() - state_->read_s) > kNotReadingSeconds) {
     return false;
   }
+  if (mount_ != nullptr && sessions_.IsTenantFull(mount_->prefix())) return false;
   const config::Mqtt& settings = sessions_.settings();
   return messages < settings.max_queued_messages &&
          bytes < std::min<std::uint64_t>(

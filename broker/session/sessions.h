@@ -33,6 +33,7 @@
 #include "broker/session/client_history.h"
 #include "broker/session/counters.h"
 #include "broker/session/fanout.h"
+#include "broker/session/global_backlog.h"
 #include "broker/session/limit_log.h"
 #include "broker/session/listener_options.h"
 #include "broker/session/outbox.h"
@@ -297,6 +298,7 @@ class Sessions final : public net::HandlerFactory,
   // What the clients of all tenants may hold on this reactor, and what they do; see TenantMemory.
   [[nodiscard]] std::uint64_t GetTenantMemoryLimit() const noexcept;
   [[nodiscard]] std::uint64_t& tenant_memory_bytes() noexcept { return tenant_memory_bytes_; }
+  [[nodiscard]] GlobalBacklog& global_backlog() noexcept { return global_backlog_; }
   // Null if there is no such tenant. The caller must count something in it, or retain it.
   [[nodiscard]] TenantMeter* FindMeter(std::string_view tenant);
   // Another loop is behind with what this one gave it: publishers should wait.
@@ -364,7 +366,8 @@ class Sessions final : public net::HandlerFactory,
   tenancy::FullTenants full_tenants_;
   std::uint64_t tenant_memory_bytes_ = 0;
   TenantMeter::Table meters_;
-  Unanswered::Totals unanswered_;  // outlives the clients
+  GlobalBacklog global_backlog_{*this};  // outlives the clients
+  Unanswered::Totals unanswered_;        // outlives the clients
   PageBudget page_budget_{environment_.stream_page_bytes, environment_.pressure};  // likewise
   routing::EpochDomain::Reader reader_;
   std::unique_ptr<hook::Link> hooks_;                          // outlives the clients

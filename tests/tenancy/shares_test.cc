@@ -226,6 +226,35 @@ TEST_F(TenantShares, CopiesInAGlobalSessionCountUntilTheyAreConsumed) {
   EXPECT_EQ(GetStored("global_copies"), 0U);
 }
 
+TEST_F(TenantShares, CopiesForACleanGlobalClientCountAndStayWithinTheShareOfMemory) {
+  Start(10'000);
+  Peer& gone = Join("", "backend", "$tenant/+/t/#");
+  EXPECT_LT(Publish("loud", 20, 900), 15);
+  gone.Close();
+  EXPECT_EQ(GetStored("clients"), 0U);
+
+  options_.settings.max_packet_size = 100'000;
+  pressure_.budget_bytes.Set(1'200'000);
+  Start();
+  Peer& backend = Join("", "backend", "$tenant/+/t/#");
+  Publish("loud", 30, 20'000);
+  EXPECT_LT(GetStored("clients"), 330'000U);
+  Publish("quiet", 3, 20'000);
+  EXPECT_THAT(Drain(backend, "$tenant/quiet/"), SizeIs(3));
+  EXPECT_EQ(GetStored("clients"), 0U);
+}
+
+TEST_F(TenantShares, ASmallTenantGetsIntoAGlobalSessionThatIsFull) {
+  options_.settings.max_queued_bytes = options_.settings.durable_queue_bytes = 20'000;
+  for (const bool is_durable : {false, true}) {
+    Start();
+    Peer& backend = Join("", "backend", "$tenant/+/t/#", is_durable);
+    Publish("loud", 3, 25'000);
+    Publish("quiet", 5);
+    EXPECT_THAT(Drain(backend, "$tenant/quiet/"), SizeIs(5));
+  }
+}
+
 TEST_F(TenantShares, OneTenantLeavesRoomInAGlobalSession) {
   options_.settings.max_queued_messages = options_.settings.durable_queue_messages = 40;
   for (const auto policy : {config::QueueFull::kRejectNewest, config::QueueFull::kDropOldest}) {

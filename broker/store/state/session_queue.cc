@@ -12,10 +12,15 @@ SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimi
                                         const std::optional<std::uint64_t>& now_ms) {
   message.cost = static_cast<std::uint32_t>(MessageCost(message.message->view()));
   if (message.body != 0) message.cost += young_.bodies.GetSize(message.body);
-  const auto is_over_share = [&] {
-    return message.payer != 0 && ExceedsShare(message.payer, limits, message.cost);
+  const auto is_full = [&] {
+    return message.payer == 0
+               ? IsFull(limits, message.cost)
+               : FindRoom(message.payer, limits, message.cost) != tenancy::QueueRoom::kFree;
   };
-  const auto is_full = [&] { return IsFull(limits, message.cost) || is_over_share(); };
+  const auto is_over_share = [&] {
+    return message.payer != 0 &&
+           FindRoom(message.payer, limits, message.cost) == tenancy::QueueRoom::kOverShare;
+  };
   Pushed result{0, 0, 0};
   if (is_full() && now_ms) {
     result.expired =
@@ -46,12 +51,10 @@ SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimi
   return result;
 }
 
-bool SessionQueue::ExceedsShare(TenantCounts::Slot payer, const QueueLimits& limits,
-                                std::uint64_t cost) const {
-  return waiting_ > 0 &&
-         tenancy::ExceedsQueueShare(young_.tenants.GetCopies(*this, payer),
-                                    {waiting_, waiting_bytes_}, {limits.messages, limits.bytes},
-                                    cost, limits.when_full == config::QueueFull::kDropOldest);
+tenancy::QueueRoom SessionQueue::FindRoom(TenantCounts::Slot payer, const QueueLimits& limits,
+                                          std::uint64_t cost) const {
+  return tenancy::FindQueueRoom(young_.tenants.GetCopies(*this, payer), {waiting_, waiting_bytes_},
+                                {limits.messages, limits.bytes}, cost);
 }
 
 std::uint64_t SessionQueue::RemoveExpired(std::uint64_t cutoff_ms, std::size_t in_flight_max) {

@@ -59,11 +59,12 @@ class SessionQueue {
   [[nodiscard]] bool IsFull(const QueueLimits& limits, std::uint64_t cost) const {
     return waiting_ >= limits.messages || (waiting_ > 0 && waiting_bytes_ + cost > limits.bytes);
   }
-  // The same, but also if the topic's tenant has used up its share of this queue.
+  // The same, but in a global session by the share of the topic's tenant.
   [[nodiscard]] bool IsFullFor(std::string_view topic, const QueueLimits& limits,
                                std::uint64_t cost) const {
-    return IsFull(limits, cost) ||
-           ExceedsShare(young_.tenants.Find(tenancy::SplitTopic(topic).tenant), limits, cost);
+    const std::string_view payer = tenancy::SplitTopic(topic).tenant;
+    if (tenant_ != 0 || payer.empty()) return IsFull(limits, cost);
+    return FindRoom(young_.tenants.Find(payer), limits, cost) != tenancy::QueueRoom::kFree;
   }
   void CountDropped(std::uint64_t messages) { dropped_ += messages; }
   // Each false when there is no such message (any more).
@@ -135,8 +136,8 @@ class SessionQueue {
   // Of that payer, unless it is 0.
   bool DropOldest(std::size_t in_flight_max, TenantCounts::Slot payer,
                   session::MessageRef& dropped);
-  [[nodiscard]] bool ExceedsShare(TenantCounts::Slot payer, const QueueLimits& limits,
-                                  std::uint64_t cost) const;
+  [[nodiscard]] tenancy::QueueRoom FindRoom(TenantCounts::Slot payer, const QueueLimits& limits,
+                                            std::uint64_t cost) const;
   void Charge(const QueuedMessage& message, const tenancy::Amount& change) {
     if (message.payer != 0) [[unlikely]]
       return young_.tenants.AddCopies(*this, message.payer, change);

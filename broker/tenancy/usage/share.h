@@ -44,16 +44,24 @@ struct Amount {
 // With drop_oldest, a tenant over its share replaces its own oldest message among so many.
 inline constexpr std::size_t kOwnOldestSearchMax = 256;
 
-// Whether a global session's queue has no room for a tenant's next message of `bytes`. A queue that
-// drops its oldest messages may always be full, so there a small part is never too much.
-[[nodiscard]] inline bool ExceedsQueueShare(const Amount& own, const Amount& total,
-                                            const Amount& limit, std::uint64_t bytes,
-                                            bool drops_oldest) {
+enum class QueueRoom : std::uint8_t { kFree, kOverShare, kFull };
+
+// For a tenant's next message of `bytes` in the queue of a global session. A drop there loses an
+// acknowledged message. So for a tenant that has at most a sixteenth, the queue has twice its
+// limits, however many large tenants came first.
+[[nodiscard]] inline QueueRoom FindQueueRoom(const Amount& own, const Amount& total,
+                                             const Amount& limit, std::uint64_t bytes) {
+  if (total.messages == 0) return QueueRoom::kFree;
+  if (own.messages <= limit.messages / 16 && own.bytes <= limit.bytes / 16) {
+    const bool fits =
+        total.messages / 2 < limit.messages && (total.bytes + bytes) / 2 <= limit.bytes;
+    return fits ? QueueRoom::kFree : QueueRoom::kFull;
+  }
   const auto exceeds = [&](std::uint64_t Amount::*part, std::uint64_t more) {
-    return own.*part > (drops_oldest ? limit.*part / 16 : 0) &&
-           ExceedsShare(std::min(own.*part, total.*part) + more, total.*part + more, limit.*part);
+    return ExceedsShare(std::min(own.*part, total.*part) + more, total.*part + more, limit.*part);
   };
-  return exceeds(&Amount::messages, 1) || exceeds(&Amount::bytes, bytes);
+  return exceeds(&Amount::messages, 1) || exceeds(&Amount::bytes, bytes) ? QueueRoom::kOverShare
+                                                                         : QueueRoom::kFree;
 }
 
 // What each tenant holds of one resource, counted by qualified topics.
