@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::string_view kAllKeys = "*";
 constexpr std::uint64_t kLineTimeUsMax = INT64_MAX / 1000;
+constexpr std::size_t kTypeConflictsMax = 4096;
 
 template <char... kSpecial>
 void AppendBackslashed(std::string& out, std::string_view text) {
@@ -78,6 +79,11 @@ std::optional<Refusal> AppendField(std::string& out, std::string_view key, const
   }
   out += ',';
   return std::nullopt;
+}
+
+std::string_view GetTypeSuffix(Value::Kind kind) {
+  if (kind == Value::Kind::kNumber) return "_float";
+  return kind == Value::Kind::kBool ? "_boolean" : "_text";
 }
 
 // A time without a zone is UTC.
@@ -159,6 +165,7 @@ std::optional<Refusal> InfluxdbLines::Append(std::string& out, const Item& item)
   const std::string_view measurement = ReplaceNul(*value, converted_);
   if (auto problem = CheckMeasurement(measurement)) return Refusal{"the measurement " + *problem};
   AppendBackslashed<',', ' '>(out, measurement);
+  measurement_ = measurement;
   for (const std::string& key : tag_keys_) {
     const std::string_view tag = ReplaceNul(*++value, converted_);
     if (tag.empty()) continue;
@@ -187,20 +194,41 @@ std::optional<Refusal> InfluxdbLines::Append(std::string& out, const Item& item)
   return std::nullopt;
 }
 
+std::string InfluxdbLines::NameField(const std::string& key) const {
+  return IsReservedKey(key) || tag_names_.contains(key) ? "field_" + key : key;
+}
+
+bool InfluxdbLines::ResolveTypeConflict(const Item& item, std::string_view error) {
+  if (std::string line; !flattener_ || Append(line, item)) return false;
+  for (const auto& [key, field] : flattener_->fields()) {
+    const std::string name = NameField(key);
+    // The error is JSON.
+    if (error.find(R"(type conflict: input field \")" + name + R"(\")") == std::string_view::npos)
+      continue;
+    if (field_names_.contains(name) || FindType(types_, name) != ValueType::kAny) return false;
+    if (conflicts_.size() == kTypeConflictsMax) conflicts_.clear();
+    return conflicts_.emplace(measurement_, name, GetTypeSuffix(field.kind)).second;
+  }
+  return false;
+}
+
 std::optional<Refusal> InfluxdbLines::AppendObject(std::string& out, const Value& object) {
   if (auto refusal = flattener_->Parse(object.text)) return refusal;
   std::string key;
   for (const auto& [name, field] : flattener_->fields()) {
-    const bool is_taken = IsReservedKey(name) || tag_names_.contains(name);
-    const std::string full_name = is_taken ? "field_" + name : name;
+    const std::string full_name = NameField(name);
+    const bool is_taken = full_name != name;
     if (field_names_.contains(full_name) || (is_taken && flattener_->fields().contains(full_name)))
       continue;
     if (auto problem = CheckKey(full_name)) return Refusal{"the name of a field " + *problem};
+    const ValueType type = FindType(types_, full_name);
+    if (type == ValueType::kAny && IsNoReading(field.text)) continue;
     // Like an optional placeholder, a key of another type is left out.
-    const std::optional<Value> value =
-        Convert({field.kind, field.text}, FindType(types_, full_name), converted_);
+    const std::optional<Value> value = Convert({field.kind, field.text}, type, converted_);
     key.clear();
     AppendBackslashed<',', '=', ' '>(key, full_name);
+    const std::string_view suffix = GetTypeSuffix(field.kind);
+    if (conflicts_.contains(std::tie(measurement_, full_name, suffix))) key += suffix;
     if (auto refusal = AppendField(out, key, value.value_or(Value()))) return refusal;
   }
   return std::nullopt;

@@ -60,13 +60,19 @@ class InfluxdbTarget final : public Target {
     if (problem) {
       body_.resize(size);
     } else {
-      ++line_count_;
+      if (line_count_++ == 0) first_item_ = item;
     }
     return problem;
   }
 
   Result Write(const CursorMove& /*move*/) override {
     Result result = client_.Post(body_);
+    while (result.kind == Result::Kind::kRejected && line_count_ == 1 &&
+           lines_.ResolveTypeConflict(first_item_, result.error)) {
+      body_.clear();
+      if (lines_.Append(body_, first_item_)) break;
+      result = client_.Post(body_);
+    }
     if (result.kind != Result::Kind::kRejected || line_count_ > 1) return result;
     // A wrong parameter in the URL also gets status 400, but then so does an empty write.
     const Result empty = client_.Post("");
@@ -82,6 +88,7 @@ class InfluxdbTarget final : public Target {
   InfluxdbLines lines_;
   std::string body_;
   std::size_t line_count_ = 0;
+  Item first_item_;
 };
 
 }  // namespace

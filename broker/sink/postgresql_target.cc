@@ -132,6 +132,7 @@ class PostgresqlTarget final : public Target {
 
   Result LoadCursor(const CursorKey& key, std::optional<Cursor>& cursor) override {
     connection_.StartTimeout(timeout_);
+    if (IsBeingRestored()) return {Result::Kind::kRetry, "waiting for pg_restore to finish"};
     const std::string load =
         fmt::format("SET LOCAL lock_timeout = {}; {}",
                     std::min(kCursorLockWait, timeout_ / 4).count(), cursors_.MakeLoad(key));
@@ -180,6 +181,18 @@ class PostgresqlTarget final : public Target {
         "SELECT set_config('synchronous_commit', 'on', true)"
         " WHERE current_setting('synchronous_commit') = 'off'; {}",
         timeout_.count(), statements));
+  }
+
+  // pg_restore adds a table's keys and triggers last, and a row written before could violate them.
+  // It makes a new table, so a restore of other tables does not hold up a running sink.
+  bool IsBeingRestored() {
+    const SqlReply reply = Transact(
+        fmt::format("SELECT {}::regclass::oid, EXISTS (SELECT FROM pg_stat_activity"
+                    " WHERE application_name = 'pg_restore' AND datname = current_database())",
+                    QuoteSqlText(table_)));
+    if (!reply.ok() || reply.rows.size() != 1 || reply.rows[0].size() != 2) return false;
+    if (reply.rows[0][1] == "f") table_oid_ = reply.rows[0][0];
+    return table_oid_ != reply.rows[0][0];
   }
 
   // COPY cannot update, so an upsert goes through a temporary table. A session that has lost it, as
@@ -257,8 +270,9 @@ class PostgresqlTarget final : public Target {
   std::vector<std::string> keys_;
   const PostgresqlCursors cursors_;
   bool is_table_missing_ = false;
-  std::string layout_;  // the result of MakeLayoutQuery() at Open()
-  std::string lock_;    // takes the lock of COPY before that check, where the user may
+  std::string table_oid_;  // when no restore was running
+  std::string layout_;     // the result of MakeLayoutQuery() at Open()
+  std::string lock_;       // takes the lock of COPY before that check, where the user may
   PostgresqlRows rows_;
   PostgresqlConnection connection_;
 };

@@ -28,6 +28,15 @@ class Influx(TargetCase):
         for payload, reason in self.read_dead_letters(3):
             self.assertIn(bad.pop(payload), reason)
 
+    def test_a_key_that_changes_its_type_gets_another_field(self):
+        database = self.enterContext(Influxdb())
+        self.start(influxdb={"url": database.url, "measurement": "lamp", "fields": {"*": "{payload}"}})
+        self.publish(['{"a b": "previous", "n": 1, "t": "nan"}', '{"a b": 100, "n": true, "t": 20}', '{"a b": 7, "n": "x"}'])
+        self.wait_for_written(3)
+        rows = database.select("SELECT * FROM lamp")
+        self.assertEqual([{key: row[key] for key in row.keys() - {"time", "_name", "topic"}} for row in rows], [
+            {"a b": "previous", "n": 1}, {"a b_float": 100, "n_boolean": True, "t": 20}, {"a b_float": 7, "n_text": "x"}])
+
     def test_any_text_is_stored_unchanged_or_becomes_a_dead_letter(self):
         database = self.enterContext(Influxdb())
         self.start(influxdb={"url": database.url, "measurement": "{payload/_name}", "tags": {"tag": "{payload/tag}"},

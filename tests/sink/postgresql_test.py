@@ -189,6 +189,21 @@ class PostgresqlSink(TargetCase):
         self.assert_numbers([1, 2, 3])
         self.assert_dead_letters(("99", "no partition"))
 
+    def test_a_restored_table_is_written_only_after_pg_restore_has_finished(self):
+        self.prepare(NUMBERS)
+        self.publish(["1"])
+        self.assert_numbers([1])
+        command = [*self.database.psql, "-c", "SET application_name = pg_restore", "-f", "-"]
+        with Program(command, stdin=subprocess.PIPE) as restore, restore.process.stdin:
+            self.await_session("application_name = 'pg_restore'")
+            self.database.query("DROP TABLE readings")
+            self.publish(["1", "2"])
+            self.wait_for_error("does not exist")
+            self.database.query(NUMBERS + "INSERT INTO readings VALUES (1)")
+            self.wait_for_error("pg_restore")
+            self.database.query("ALTER TABLE readings ADD PRIMARY KEY (n)")
+        self.assert_numbers([1, 2])
+
     def test_a_view_with_a_trigger_is_written(self):
         self.prepare(NUMBERS + """CREATE VIEW front AS SELECT n FROM readings;
                                   CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql
