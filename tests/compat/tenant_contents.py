@@ -44,7 +44,8 @@ class TenantContents:
     def write_global_copies(self, name):
         """Leaves a message in a global session, and one in a global stream. Returns what they count."""
         self.call("POST", "/tenants", {"name": name})
-        self.call("POST", "/users", {"name": name, "password": "secret", "add_rules": [{"access": "read", "filter": "$tenant/#"}]})
+        self.call("POST", "/users", {"name": name, "password": "secret",
+                                     "add_rules": [{"access": "read", "filter": "$tenant/#"}]})
         self.call("POST", "/streams", {"name": name, "filters": [f"$tenant/{name}/#"], "max_bytes": "1MiB", "max_age": "36500d"})
         with self.connect(name, name) as back_end:
             back_end.subscribe(f"$tenant/{name}/#", qos=1)

@@ -93,7 +93,8 @@ class NoisyTenantTest(unittest.TestCase):
     def start(self, count, max_stored_bytes):
         folder = self.enterContext(tempfile.TemporaryDirectory())
         settings = dict(SETTINGS)
-        tokens = "".join(f"{token} write {name}{'' if name == 'admin' else f' tenant={name}'}\n" for name, token in TOKENS.items())
+        tokens = "".join(f"{token} write {name}{'' if name == 'admin' else f' tenant={name}'}\n"
+                         for name, token in TOKENS.items())
         for key, text in (("auth.acl_file", "topic #\ntopic $tenant/#\ntopic $queue/#\n"), ("admin.token_file", tokens)):
             settings[key] = os.path.join(folder, key)
             with open(os.open(settings[key], os.O_WRONLY | os.O_CREAT, 0o600), "w") as file:

@@ -140,7 +140,7 @@ class Streams(TenantCase):
         wait_for(lambda: "max_stored_bytes" in ask(self.node, "GET", "/explain/message?tenant=full&topic=a")[1]["summary"],
                  "a full tenant")
         self.assertEqual(ask(self.node, "DELETE", "/tenants/late")[0], 200)
-        wait_for(lambda: self.list_streams() == ["all", "beta:log"], "the deletion", DEADLINE_S)
+        wait_for(lambda: self.list_streams() == ["all", "beta:log", "small"], "the deletion", DEADLINE_S)
 
     def test_a_backup_keeps_tenants_and_an_export_moves_one(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
