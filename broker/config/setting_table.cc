@@ -129,7 +129,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
   {"mqtt.max_queued_messages", [](S& s) -> Field { return &s.mqtt.max_queued_messages; }, kPlain, {1, 100'000'000}, kRestart,
    "Maximum messages in one session's queue. The default applies to ephemeral sessions only; see mqtt.durable_queue_messages."},
   {"mqtt.max_queued_bytes", [](S& s) -> Field { return &s.mqtt.max_queued_bytes; }, kBytes, {kKiB, kTiB}, kRestart,
-   "Maximum bytes in one session's queue; a larger message is never queued. If not set, raised to at least twice mqtt.max_packet_size. The default applies to ephemeral sessions only; see mqtt.durable_queue_bytes."},
+   "Maximum bytes in one session's queue. An empty queue takes one larger message. If not set, raised to at least twice mqtt.max_packet_size. The default applies to ephemeral sessions only; see mqtt.durable_queue_bytes."},
   {"mqtt.durable_queue_messages", [](S& s) -> Field { return &s.mqtt.durable_queue_messages; }, kPlain, {0, 100'000'000}, kRestart,
    "Maximum messages in a durable session's queue. 0: mqtt.max_queued_messages if that is set, otherwise 500,000."},
   {"mqtt.durable_queue_bytes", [](S& s) -> Field { return &s.mqtt.durable_queue_bytes; }, kBytes, {0, kTiB}, kRestart,

@@ -532,7 +532,7 @@ void Outbound::Push(Queued queued, std::size_t ahead_of) {
   state().queued_bytes += cost;
   state_->first_expiry_ms = std::min(state_->first_expiry_ms, queued.expires_at_ms);
   if (queued.live_qos0) {
-    if (state_->waiting_qos0++ == 0) state_->read_s = GetShortTime();
+    ++state_->waiting_qos0;
     state_->waiting_qos0_bytes += static_cast<std::uint32_t>(cost);
   }
   sessions_.counters().queued.Add(1);

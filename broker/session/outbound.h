@@ -202,7 +202,6 @@ class Outbound {
     std::uint32_t waiting_qos0 = 0;  // messages with live_qos0
     std::uint32_t waiting_qos0_bytes = 0;
     std::uint32_t records_in_flight = 0;
-    std::uint16_t read_s = 0;  // low bits of when QoS 0 began to wait, or the output last drained
     // Retained messages, one above the high water mark, or more than the initial window were sent
     // since the output last drained.
     bool replay_backlog = false;
@@ -221,7 +220,6 @@ class Outbound {
   [[nodiscard]] bool qos0_waits() const noexcept {
     return state_ != nullptr && state_->waiting_qos0 > 0;
   }
-  [[nodiscard]] std::uint16_t GetShortTime() const noexcept;
   [[nodiscard]] bool CanQueueQos0() const noexcept;
   [[nodiscard]] std::optional<std::size_t> FindWaitingQos0() const;
   void NoteReplayBacklog();

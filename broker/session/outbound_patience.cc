@@ -10,16 +10,10 @@
 namespace tern::session {
 namespace {
 
-// A client whose output has not drained for this long has stopped reading.
-constexpr std::uint16_t kNotReadingSeconds = 10;
 // A fast client may only be late with one acknowledgement.
 constexpr std::uint64_t kSkippedGraceMs = 3000;
 
 }  // namespace
-
-std::uint16_t Outbound::GetShortTime() const noexcept {
-  return static_cast<std::uint16_t>(sessions_.now_ms() / 1000);
-}
 
 bool Outbound::CanQueueQos0() const noexcept {
   if (connection_.output_ended()) return false;
@@ -28,10 +22,6 @@ bool Outbound::CanQueueQos0() const noexcept {
   if (state_ != nullptr && state_->replay_backlog && bytes < kWaitingQos0BytesMax) return true;
   // A bridge's queue.keep_qos0 decides whether bursts are worth its link.
   if (is_own_bridge_) return messages > 0 && bytes < kWaitingQos0BytesMax;
-  if (messages > 0 &&
-      static_cast<std::uint16_t>(GetShortTime() - state_->read_s) > kNotReadingSeconds) {
-    return false;
-  }
   if (mount_ != nullptr && sessions_.IsTenantFull(mount_->prefix())) return false;
   const config::Mqtt& settings = sessions_.settings();
   return messages < settings.max_queued_messages &&

@@ -33,7 +33,6 @@ bool Outbound::WantsReplayPage() const noexcept {
 }
 
 void Outbound::OnDrained() {
-  if (qos0_waits()) state_->read_s = GetShortTime();
   Pump();
   if (state_ != nullptr && !has_backlog() && !connection_.congested()) {
     state_->replay_backlog = false;

@@ -49,22 +49,40 @@ TEST(ControlCharacters, ReachSubscribersUnlessTheyAreRejected) {
   }
 }
 
-TEST(Qos0Burst, WaitsUntilTheSubscriberHasStoppedReading) {
+TEST(Qos0Burst, WaitsWithinTheQueueLimitsHoweverSlowTheSubscriberIs) {
   for (const std::uint32_t expiry_s : {0U, 100U}) {
-    Rig rig;
+    config::Mqtt settings;
+    settings.max_queued_messages = 150;
+    Rig rig({.settings = settings});
     Peer& host = rig.Connect("host", mqtt::Version::k5, true, expiry_s);
     host.Subscribe("t", mqtt::QoS::k0);
     host.StopReading();
     Peer& edge = rig.Connect("edge");
     for (int i = 0; i < 100; ++i) edge.Publish("t", std::to_string(i) + std::string(40'000, ' '));
     rig.Pass(std::chrono::seconds(12));
-    edge.Publish("t", "late");
-    EXPECT_EQ(rig.Dropped(DropReason::kSlowSubscriber), 1U);
+    for (int i = 100; i < 300; ++i) edge.Publish("t", std::to_string(i));
     host.GoOnReading();
     int next = 0;
     for (const Received& each : host.TakePublishes()) EXPECT_EQ(std::stoi(each.payload), next++);
-    EXPECT_EQ(next, 100);
+    EXPECT_GE(next, 150);
+    EXPECT_LE(next, 250);
+    EXPECT_EQ(rig.Dropped(DropReason::kSlowSubscriber), 300U - next);
   }
+}
+
+TEST(StuckSession, GetsOneMessageAtATimeForAWhile) {
+  Rig rig;
+  const auto connect = [&rig]() -> Peer& {
+    return rig.Connect("s", mqtt::Version::k5, false, 100);
+  };
+  connect().Subscribe("t", mqtt::QoS::k1);
+  Peer& publisher = rig.Connect("p");
+  for (int i = 0; i < 5; ++i) publisher.Publish("t", "x", mqtt::QoS::k1);
+  EXPECT_EQ(connect().TakePublishes().size(), 5U);
+  Peer& third = connect();
+  EXPECT_EQ(third.TakePublishes().size(), 1U);
+  rig.Pass(std::chrono::seconds(4));
+  EXPECT_EQ(third.TakePublishes().size(), 4U);
 }
 
 TEST(OldWill, DelaysConnackUntilEveryShardHasIt_G6) {

@@ -79,7 +79,22 @@ void QueueDispatcher::Open(LedSession& session, std::uint32_t window) {
   feed.cursor = 1;
   feed.here_up_to = 0;
   feed.inflight = session::Inflight(session::kQueueNumbered);
+  const std::int64_t until_ms = context_.now_ms + StuckSessions::kProbeMs;
+  if (StuckSessions::NeedsProbe(*context_.state, session) &&
+      probes_.emplace(session.id, until_ms).second) {
+    probe_ends_[{until_ms, session.id}] = &session;
+  }
   Touch(session);
+}
+
+void QueueDispatcher::EndProbe(const LedSession& session) {
+  if (const auto probe = probes_.extract(session.id))
+    probe_ends_.erase({probe.mapped(), session.id});
+}
+
+std::int64_t QueueDispatcher::GetNextDeadline() const {
+  return std::min(live_hold_.GetNextDeadline(),
+                  probe_ends_.empty() ? INT64_MAX : probe_ends_.begin()->first.first);
 }
 
 void QueueDispatcher::Resume(LedSession& session, const request::Resume& request) {
@@ -105,6 +120,7 @@ void QueueDispatcher::Resume(LedSession& session, const request::Resume& request
 }
 
 void QueueDispatcher::Close(LedSession& session) {
+  EndProbe(session);
   session.feed.open = false;
   session.feed.proposed_window = 0;
   session.feed.backlog_reader.reset();
@@ -114,6 +130,7 @@ void QueueDispatcher::Close(LedSession& session) {
 }
 
 void QueueDispatcher::Forget(LedSession& session) {
+  EndProbe(session);
   Count(session, 0);
   live_hold_.Discard(session, session::DropReason::kSessionEnded);
   StopAwaitingBody(session);
@@ -126,6 +143,8 @@ void QueueDispatcher::Abandon() {
   touched_.clear();
   asked_.clear();
   body_readers_.clear();
+  probes_.clear();
+  probe_ends_.clear();
 }
 
 void QueueDispatcher::ReleaseNewReplays() {
@@ -208,6 +227,11 @@ void QueueDispatcher::OnApplied(const ReplayProposal& proposal) {
 
 void QueueDispatcher::Flush() {
   if (!body_readers_.empty()) TouchBodyReaders();
+  while (!probe_ends_.empty() && probe_ends_.begin()->first.first <= context_.now_ms) {
+    LedSession& session = *probe_ends_.begin()->second;
+    EndProbe(session);
+    Touch(session);
+  }
   // A session that is touched meanwhile has its turn in the next round of the loop below.
   while (!touched_.empty()) {
     feeding_.swap(touched_);
@@ -270,6 +294,7 @@ void QueueDispatcher::ResizeWindow(LedSession& session, const SessionRecord& rec
 
 void QueueDispatcher::SendNext(LedSession& session, const SessionRecord& record) {
   Feed& feed = session.feed;
+  const bool is_probed = probes_.contains(session.id);
   for (auto at = record.queue.messages().LowerBound(feed.cursor); at; ++at) {
     const bool sent_before = at->sequence <= record.queue.sent_up_to();
     if (!at->received && !sent_before && at->expires_at_ms <= context_.message_ms) {
@@ -291,6 +316,7 @@ void QueueDispatcher::SendNext(LedSession& session, const SessionRecord& record)
       ProposeRemoval(session, {}, at->sequence, What::kFinished);
       continue;
     }
+    if (is_probed && !at->received && feed.inflight.outstanding() > 0) return;
     // Owed PUBRELs go out whatever the window: they carry no message [MQTT-3.3.4-7].
     const bool fits = feed.inflight.outstanding() < feed.window && HasRoom(session) &&
                       feed.inflight.Fits(at->sequence) &&

@@ -78,13 +78,15 @@ class QueueDispatcher {
   // Feeds everybody who was touched. At the end of a turn.
   void Flush();
   [[nodiscard]] bool is_idle() const {
-    return touched_.empty() && body_readers_.empty() && live_hold_.empty();
+    return touched_.empty() && body_readers_.empty() && live_hold_.empty() && probe_ends_.empty();
   }
+  [[nodiscard]] std::int64_t GetNextDeadline() const;
 
   [[nodiscard]] LiveHold& live_hold() { return live_hold_; }
   [[nodiscard]] const LiveHold& live_hold() const { return live_hold_; }
 
  private:
+  void EndProbe(const LedSession& session);
   void ResizeWindow(LedSession& session, const SessionRecord& record);
   void SendNext(LedSession& session, const SessionRecord& record);
   void Send(LedSession& session, const SessionRecord& record, const QueuedMessage& queued);
@@ -149,6 +151,9 @@ class QueueDispatcher {
   std::vector<LedSession*> feeding_;
   bool holds_new_replays_ = false;
   std::map<SessionId, LedSession*> held_replays_;
+  // Sessions that get one message at a time (see StuckSessions), and until when.
+  std::map<SessionId, std::int64_t> probes_;
+  std::map<std::pair<std::int64_t, SessionId>, LedSession*> probe_ends_;
 };
 
 }  // namespace tern::replica

@@ -195,7 +195,7 @@ std::int64_t ShardLeader::GetNextDeadline() const {
   if (!context_.leads) return INT64_MAX;
   return std::min(
       {clock_.GetNextDeadline(), message_clock_.GetNextDeadline(),
-       retained_writer_.GetNextDeadline(), dispatcher_.live_hold().GetNextDeadline(),
+       retained_writer_.GetNextDeadline(), dispatcher_.GetNextDeadline(),
        body_writer_.GetNextDeadline(), streams_.GetNextDeadline(),
        expiry_sweeper_.GetNextDeadline(), retained_reader_.GetNextDeadline(),
        context_.bodies.pending_bytes == 0 ? INT64_MAX : context_.now_ms + kChunkRetryMs});

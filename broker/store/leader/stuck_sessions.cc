@@ -9,6 +9,14 @@
 
 namespace tern::replica {
 
+bool StuckSessions::NeedsProbe(const Shard& state, const LedSession& session) {
+  if (session.stuck_connections < kConnectionsMin - 1) return false;
+  const SessionRecord* const record = state.sessions().FindSession(session.id);
+  if (record == nullptr || record->bridge != nullptr) return false;
+  const auto first = record->queue.messages().LowerBound(1);
+  return first && static_cast<std::uint32_t>(first->sequence) == session.stuck_at;
+}
+
 void StuckSessions::NoteConnectionEnd(const Shard& state, LedSession& session,
                                       std::int64_t now_ms) {
   constexpr std::size_t kTextBytesMax = 256;

@@ -28,6 +28,11 @@ class StuckSessions {
   // Longer than the default of mqtt.progress_timeout.
   static constexpr std::int64_t kListedMs = 600'000;
 
+  // A client that fails at one message also loses its acknowledgements of those just before. So
+  // after two such connections, the next gets one message at a time for this long.
+  static constexpr std::int64_t kProbeMs = 3000;
+  [[nodiscard]] static bool NeedsProbe(const Shard& state, const LedSession& session);
+
   // Before the session's feed is closed.
   void NoteConnectionEnd(const Shard& state, LedSession& session, std::int64_t now_ms);
   // Those whose message is still queued.
