@@ -31,8 +31,11 @@ TEST(Rows, ABlockIsEncodedAsTheExampleOfTheFormatSays) {
   received.received = true;
   received.cost = 5;
   FieldWriter out;
-  EXPECT_EQ(EncodeRow(out, std::span(&waiting, 1)), std::string("\x01\x3f\x01\x02\x01\0\0", 7));
-  EXPECT_EQ(EncodeRow(out, std::span(&received, 1)), std::string("\x01\0\x0a\x05\0\0\0", 7));
+  const TenantCounts payers;
+  EXPECT_EQ(EncodeRow(out, std::span(&waiting, 1), payers),
+            std::string("\x01\x3f\x01\x02\x01\0\0", 7));
+  EXPECT_EQ(EncodeRow(out, std::span(&received, 1), payers),
+            std::string("\x01\0\x0a\x05\0\0\0", 7));
   EXPECT_EQ(table::SessionPartKey(table::SessionNumber(5), 1),
             std::string("\0\0\0\0\0\0\0\x05\0\0\0\0\0\0\0\x01", 16));
 }
