@@ -126,6 +126,7 @@ class Streams(TenantCase):
         self.assertIn("90 % of its max_stored_bytes", self.ctl("stream add log # --max-bytes 60MiB", "acme", code=1))
         self.assertIn("no stream named log\n", self.ctl("stream show log", "acme", code=1))
         self.assertIn("the history of all counts towards", self.ctl("stream add all $tenant/+/a --full refuse --max-bytes 1MiB"))
+        self.assertIn("1 stream", self.ctl("explain --topic a --from meter", "acme"))
         record = {"time_us": 1, "message": {"topic": "$tenant/acme/a"}}
         status, answer, _ = ask(self.node, "POST", "/import/records", {"stream": "beta:log", "records": [record]})
         self.assertEqual(status, 400)

@@ -283,12 +283,22 @@ std::uint32_t CountOutsideTenant(Participants& participants, v1::ExplainMessageR
   MatchOnAllNodes(participants, query, all);
   std::uint32_t count = all.sent() + all.queued();
   count -= std::min(count, inside.sent() + inside.queued());
+  std::uint32_t dropped = all.dropped() - std::min(all.dropped(), inside.dropped());
   for (const v1::MatchedGroup& group : all.groups()) {
-    if (group.outcome() != "dropped" && tenancy::SplitSubscription(group.filter()).tenant.empty())
-      ++count;
+    if (tenancy::SplitSubscription(group.filter()).tenant.empty())
+      ++(group.outcome() == "dropped" ? dropped : count);
   }
   inside.set_outside_tenant(count);
-  return all.dropped() - std::min(all.dropped(), inside.dropped());
+  return dropped;
+}
+
+// A response that names a global stream within a tenant would be withheld.
+void RemoveGlobalStreams(v1::ClientReport& report) {
+  auto& names = *report.mutable_denied_streams();
+  const auto is_global = [](const std::string& name) {
+    return tenancy::SplitSubscription(name).tenant.empty();
+  };
+  names.erase(std::remove_if(names.begin(), names.end(), is_global), names.end());
 }
 
 // Asking a hook would be sending the message.
@@ -440,6 +450,8 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sour
       !query.from().empty() && node.SplitClientId(query.from()).tenant.empty();
   NoteHooks(sources.settings.hooks, is_from_global ? query.topic() : local, notes);
   if (!query.tenant().empty()) {
+    if (response.has_publisher()) RemoveGlobalStreams(*response.mutable_publisher());
+    if (response.has_subscriber()) RemoveGlobalStreams(*response.mutable_subscriber());
     notes.push_back("bridges and global subscribers are not listed; for those, explain " +
                     query.topic() + " without a tenant");
   }

@@ -36,7 +36,7 @@ const STORED_KINDS = [
   ['retained', 'Retained messages'],
   ['streams', 'Limits of its streams'],
   ['clients', 'Connected clients'],
-  ['global_copies', 'In global sessions, queues and sinks']
+  ['global_copies', 'In global sessions, streams, queues and sinks']
 ]
 
 export function renderTenantState ({ state, usage }) {
