@@ -77,6 +77,10 @@ bool DeliveryQueue::Receive(std::uint64_t sequence) {
 }
 
 void DeliveryQueue::EndConnection(std::uint64_t sent_up_to) {
+  if (in_flight_ > 0) {
+    const std::uint64_t first = entries_.front().sequence;
+    stuck_connections_ = std::exchange(stuck_at_, first) == first ? stuck_connections_ + 1 : 1;
+  }
   // What was handed over but never written counts as unsent again: no DUP, and it may expire.
   for (auto& entry : entries_) {
     if (entry.sequence > sent_up_to && entry.sequence >= resend_below_ &&

@@ -72,6 +72,14 @@ class DeliveryQueue {
   [[nodiscard]] std::size_t size() const { return entries_.size(); }
   [[nodiscard]] std::uint32_t unsent() const { return unsent_; }
   [[nodiscard]] std::uint64_t unsent_bytes() const { return unsent_bytes_; }
+  // Nothing waits for this connection, not even a repeat.
+  [[nodiscard]] bool is_all_sent() const {
+    return entries_.empty() || entries_.back().sequence < cursor_;
+  }
+  // Two connections in a row have ended with the first entry in flight.
+  [[nodiscard]] bool is_stuck() const {
+    return stuck_connections_ >= 2 && !entries_.empty() && entries_.front().sequence == stuck_at_;
+  }
   // For handing what is left to other members of shared groups.
   [[nodiscard]] const std::deque<QueueEntry>& entries() const { return entries_; }
 
@@ -87,6 +95,8 @@ class DeliveryQueue {
   std::uint64_t resend_below_ = 1;  // entries before this number were sent on an earlier connection
   std::uint64_t cursor_ = 1;        // Next() continues with the first entry from this number on
   std::uint64_t unsent_bytes_ = 0;
+  std::uint64_t stuck_at_ = 0;
+  std::uint32_t stuck_connections_ = 0;
   std::uint32_t unsent_ = 0;     // entries in state kQueued
   std::uint32_t in_flight_ = 0;  // entries before cursor_: on this connection, unfinished
 };

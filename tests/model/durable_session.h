@@ -42,7 +42,8 @@ struct DurableSession {
   std::string user_name;  // who began it
   std::uint32_t expiry_s = 0;
   std::uint32_t window = 0;
-  std::int64_t expires_at_ms = INT64_MAX;  // while nobody is connected
+  std::int64_t probed_until_ms = INT64_MAX;  // if it gets one message at a time
+  std::int64_t expires_at_ms = INT64_MAX;    // while nobody is connected
   // Where the session stands in the list of copies of the message that `merge_mark` names.
   std::uint32_t merge_mark = 0;
   std::uint32_t merge_place = 0;

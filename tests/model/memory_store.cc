@@ -17,6 +17,7 @@ using session::DropReason;
 
 constexpr std::int64_t kNever = INT64_MAX;
 constexpr std::int64_t kRetainedSweepMs = 60'000;
+constexpr std::int64_t kProbeMs = 3000;
 // Retained messages that a new subscription puts into the queue at once.
 constexpr std::uint32_t kReplayPage = 64;
 
@@ -92,6 +93,7 @@ void MemoryStore::Grant(Client& client, session::ClaimRequest request) {
   client.session->window = request.window;
   client.session->expires_at_ms = kNever;
   client.session->queue.Rewind();
+  if (client.session->queue.is_stuck()) client.session->probed_until_ms = now_ms_ + kProbeMs;
   SetMembersConnected(client, true);
   Feed(client);
 }
@@ -117,6 +119,7 @@ void MemoryStore::EndOwner(Client& client, const session::EndRequest& request) {
     DurableSession& session = *client.session;
     if (request.expiry_s) session.expiry_s = *request.expiry_s;
     session.queue.EndConnection(request.sent_up_to);
+    session.probed_until_ms = kNever;
     environment_.counters.Drop(DropReason::kOffline, std::exchange(session.held, {}).size());
     session.holds_live = false;
     if (session.expiry_s != mqtt::kSessionNeverExpires) {
@@ -185,7 +188,11 @@ MemoryStore::Client* MemoryStore::DurableOwnerOf(net::ConnectionHandle connectio
 void MemoryStore::Advance(std::int64_t now_ms) {
   now_ms_ = std::max(now_ms_, now_ms);
   for (const Client& client : clients_) {
-    const DurableSession* session = client.session.get();
+    DurableSession* session = client.session.get();
+    if (session != nullptr && session->probed_until_ms <= now_ms_) {
+      session->probed_until_ms = kNever;
+      Feed(const_cast<Client&>(client));
+    }
     if (session == nullptr || session->held.empty() || session->held_until_ms > now_ms_) continue;
     ReleaseHeld(const_cast<Client&>(client));
   }
@@ -210,8 +217,13 @@ void MemoryStore::Advance(std::int64_t now_ms) {
 }
 
 std::optional<std::int64_t> MemoryStore::NextDeadline() const {
-  if (deadlines_.empty()) return std::nullopt;
-  return deadlines_.begin()->first;
+  std::int64_t next = deadlines_.empty() ? kNever : deadlines_.begin()->first;
+  for (const Client& client : clients_) {
+    if (client.session == nullptr) continue;
+    next = std::min(next, client.session->probed_until_ms);
+    if (!client.session->held.empty()) next = std::min(next, client.session->held_until_ms);
+  }
+  return next == kNever ? std::nullopt : std::optional(next);
 }
 
 std::int64_t MemoryStore::DeadlineOf(const Client& client) {
@@ -478,7 +490,8 @@ void MemoryStore::DeliverCopy(session::Publication& publication, Copy copy,
 void MemoryStore::Feed(Client& client) {
   DurableSession& session = *client.session;
   std::uint64_t expired = 0;
-  while (const auto step = session.queue.Next(now_ms_, session.window, expired)) {
+  const std::uint32_t window = session.probed_until_ms == kNever ? session.window : 1;
+  while (const auto step = session.queue.Next(now_ms_, window, expired)) {
     const QueueEntry& entry = *step->entry;
     if (step->release) {
       environment_.events.OnRelease(client.owner, entry.sequence);
@@ -510,7 +523,7 @@ void MemoryStore::FillFromReplay(Client& client) {
   filling_ = true;
   DurableSession& session = *client.session;
   // A page at a time, while the client takes what there is: a slow one costs one page.
-  while (!session.replays.empty() && session.queue.unsent() == 0 && client.owner) {
+  while (!session.replays.empty() && session.queue.is_all_sent() && client.owner) {
     StoredReplay& replay = session.replays.front();
     const session::SubscriptionOptions options = replay.options;
     RetainedStore::Page page = retained_.Scan(replay.filter, replay.cursor, kReplayPage, now_ms_);
@@ -533,7 +546,7 @@ void MemoryStore::FillFromReplay(Client& client) {
     }
   }
   filling_ = false;
-  if (session.replays.empty() && session.queue.unsent() == 0) ReleaseHeld(client);
+  if (session.replays.empty() && session.queue.is_all_sent()) ReleaseHeld(client);
 }
 
 void MemoryStore::ReleaseHeld(Client& client) {

@@ -164,7 +164,8 @@ TEST_F(QueueMember, AFastOneHoldsMoreUnlessThePrefetchIsFixed) {
   EXPECT_THAT(got, SizeIs(8));
   member.Acknowledge(got);
   got = member.TakePublishes();
-  EXPECT_THAT(got, SizeIs(16));
+  // The first job had none before it, so it says nothing about waiting.
+  EXPECT_THAT(got, SizeIs(15));
   queue().prefetch = 3;
   Define();
   member.Acknowledge(got);
