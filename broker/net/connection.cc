@@ -190,7 +190,13 @@ void Connection::BelowLowWater() {
 }
 
 void Connection::TellDrained() {
+  const bool is_first_call = (state_ & kTellDrained) != 0;
   state_ &= ~kTellDrained;
+  // The handler may fill the output again, which pauses reading. So input that has waited gets a
+  // turn first, or a PINGREQ would not be read until the whole backlog is sent.
+  if (is_first_call && (state_ & (kInReady | kInResumed)) != 0) {
+    return reactor_.drained_.push_back(handle_);
+  }
   if (!closing() && !congested()) handler_->OnDrained(*this);
 }
 

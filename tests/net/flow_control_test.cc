@@ -239,6 +239,21 @@ TEST_F(FlowControl, ADrainedHandlerMayFillAgainWithoutEnd) {
   EXPECT_GT(link->handler.drained, 1);
 }
 
+TEST_F(FlowControl, InputIsReadAlthoughTheHandlerAlwaysFillsAgain) {
+  auto link = Connect();
+  const std::string piece(10'000, 'd');
+  link->handler.on_drained = [&piece](Connection& connection) {
+    while (!connection.congested()) connection.Append(AsBytes(piece));
+  };
+  Congest(*link);
+  ASSERT_TRUE(SendAll(*link, "ping"));
+  ASSERT_TRUE(TurnUntil([&] {
+    static_cast<void>(link->far->Receive(1 << 20));
+    return link->handler.drained >= 3;
+  }));
+  EXPECT_EQ(link->handler.received, "ping");
+}
+
 TEST_F(FlowControl, OneFlushPerTouchedConnectionAndTurn) {
   auto link = Connect();
   Turn(2);
