@@ -24,8 +24,6 @@ class Mount {
     return {prefix_.data() + tenancy::kPrefix.size(), tenant_size_};
   }
 
-  [[nodiscard]] std::string_view prefix() const noexcept { return prefix_; }
-
   // The result points into `buffer`, and may exceed the longest topic.
   [[nodiscard]] std::string_view QualifyTopic(std::string_view topic, std::string& buffer) const;
   // The result may be no valid filter.

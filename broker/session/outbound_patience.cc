@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/session/mount.h"
 #include "broker/session/outbound.h"
 #include "broker/session/replay_limits.h"
 #include "broker/session/sessions.h"
@@ -22,7 +23,9 @@ bool Outbound::CanQueueQos0() const noexcept {
   if (state_ != nullptr && state_->replay_backlog && bytes < kWaitingQos0BytesMax) return true;
   // A bridge's queue.keep_qos0 decides whether bursts are worth its link.
   if (is_own_bridge_) return messages > 0 && bytes < kWaitingQos0BytesMax;
-  if (mount_ != nullptr && sessions_.IsTenantFull(mount_->prefix())) return false;
+  // Messages that may be dropped must not fill a quota, at which all others are rejected.
+  const TenantMeter* const meter = mount_ == nullptr ? nullptr : mount_->quotas().meter;
+  if (meter != nullptr && bytes >= meter->GetFreeBytes() / 4) return false;
   const config::Mqtt& settings = sessions_.settings();
   return messages < settings.max_queued_messages &&
          bytes < std::min<std::uint64_t>(

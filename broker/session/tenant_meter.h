@@ -79,6 +79,7 @@ class TenantMeter final : private net::TimerOwner {
   // Releases what the client has reserved and does not hold.
   void SettleText(QuotaUse& use);
 
+  [[nodiscard]] std::uint64_t GetFreeBytes() const { return account_->GetFreeBytes(); }
   [[nodiscard]] TenantMemory& memory() { return memory_; }
 
  private:

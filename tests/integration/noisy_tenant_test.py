@@ -161,7 +161,7 @@ class NoisyTenantTest(unittest.TestCase):
             act.result()
         for _ in range(5):
             self.play_quiet_round()
-        self.explanation = self.call("loud", "/explain/message?topic=status&qos=1")["summary"]
+        self.explanation = self.call("admin", "/explain/message?tenant=loud&topic=status&qos=1")["summary"]
         self.check_back_end(self.open_back_end(client_id="away", **DURABLE), "status")
         self.check_back_end(self.slow_back_end, "status")
         self.check_back_end(self.open_back_end("$queue/jobs"), "job")

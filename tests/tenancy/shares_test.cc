@@ -119,6 +119,17 @@ TEST_F(TenantShares, TheBacklogOfACleanSessionCountsUntilItIsConsumed) {
   EXPECT_EQ(GetStored("clients"), 0U);
 }
 
+TEST_F(TenantShares, Qos0ForAStalledSubscriberLeavesMostOfTheQuota) {
+  Start(8'000'000);
+  Peer& stalled = Join("loud", "stalled");
+  stalled.Subscribe("#", QoS::k0);
+  stalled.StopReading();
+  EXPECT_EQ(Publish("loud", 200, 100'000), 200);
+  EXPECT_GT(GetStored("clients"), 1'000'000U);
+  EXPECT_LT(GetStored("clients"), 4'000'000U);
+  EXPECT_GT(rig_->Dropped(DropReason::kSlowSubscriber), 0U);
+}
+
 TEST_F(TenantShares, APayloadThatManyClientsAwaitCountsOnce) {
   Start();
   for (int i = 0; i < 10; ++i) Join("loud", std::to_string(i), "#");

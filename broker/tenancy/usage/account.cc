@@ -177,6 +177,10 @@ void Account::AdvanceRound() {
 
 void Account::Advance() {
   SumShards();
+  const std::uint64_t limit = tenant_.quotas.max_stored_bytes;
+  free_bytes_.Set(limit == 0
+                      ? INT64_MAX
+                      : static_cast<std::int64_t>(limit - std::min(limit, GetStoredBytes())));
   AdvanceRound();
   for (const Quota quota : {kConnections, kSessions, kSubscriptions}) {
     for (auto& waiters = waiters_[quota]; !waiters.empty(); waiters.pop_front()) {

@@ -47,6 +47,10 @@ class Account {
     return {static_cast<std::uint64_t>(rates_[0].Value()),
             static_cast<std::uint64_t>(rates_[1].Value())};
   }
+  // Any thread. What is left of max_stored_bytes.
+  [[nodiscard]] std::uint64_t GetFreeBytes() const {
+    return static_cast<std::uint64_t>(free_bytes_.Value());
+  }
 
  private:
   friend class Ledger;
@@ -110,6 +114,7 @@ class Account {
   AccountContext& context_;
   Tenant tenant_;
   std::array<Gauge, 2> rates_;
+  Gauge free_bytes_;
   RateBucket bucket_;
   std::uint64_t unreported_draws_us_ = 0;
   Figures own_ = {};
