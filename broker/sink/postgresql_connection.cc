@@ -205,6 +205,10 @@ SqlReply PostgresqlConnection::FinishCopy(std::string_view data,
   return ReadReply();
 }
 
+std::string_view PostgresqlConnection::GetUser() const {
+  return connection_ == nullptr ? "" : PQuser(connection_.get());
+}
+
 SqlReply PostgresqlConnection::AbortCopy(const char* reason) {
   constexpr std::string_view kQueryCanceled = "57014";
   const SqlReply reply = PQputCopyEnd(connection_.get(), reason) == 1 ? ReadReply() : Fail();

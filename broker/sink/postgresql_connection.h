@@ -51,6 +51,9 @@ class PostgresqlConnection {
   SqlReply FinishCopy(std::string_view data, const std::function<void()>& meanwhile);
   SqlReply AbortCopy(const char* reason);
 
+  // Empty while it is not connected.
+  [[nodiscard]] std::string_view GetUser() const;
+
  private:
   struct Closer {
     void operator()(pg_conn* connection) const;

@@ -125,7 +125,9 @@ class PostgresqlTarget final : public Target {
       parts.push_back(fmt::format("{} {}", names_[parts.size()], type));
     }
     if (!keys_.empty()) parts.push_back(fmt::format("PRIMARY KEY ({})", fmt::join(keys_, ", ")));
-    return fmt::format("CREATE TABLE {} ({});", table_, fmt::join(parts, ", "));
+    return fmt::format("CREATE TABLE {0} ({1}); GRANT INSERT{2} ON {0} TO {3};", table_,
+                       fmt::join(parts, ", "), keys_.empty() ? "" : ", SELECT, UPDATE",
+                       QuoteSqlName(connection_.GetUser()));
   }
 
   [[nodiscard]] bool keeps_cursor() const override { return true; }

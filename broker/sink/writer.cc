@@ -103,6 +103,8 @@ void Writer::Fail(Partition& partition, const Result& result) {
   Reload(partition,
          std::min(std::max(pause_ms, result.retry_after_ms), settings().retry_max.count()));
   if (result.retry_after_ms != 0) retry_after_ms_ = partition.retry_ms;
+  // A stop's advice stays while the target is unreachable.
+  if (partition.is_stopped && !partition.state.last_error.empty()) return;
   partition.state.last_error = MakePrintable(result.error);
   partition.state.last_error_ms = now_ms();
   if (now_ms() < next_failure_line_ms_) return;

@@ -117,10 +117,12 @@ class Writer {
     std::int64_t retry_ms = 0;
     std::int64_t written_ms = 0;
     // For a record that the target defers.
-    std::uint64_t writable_offset = 0;  // The target would take this one.
-    std::uint64_t deferred_bytes = 0;   // of those made dead letters, less what was written since
-    std::size_t probed = 0;             // of `pending`
-    SharedBytes newest = {};            // a few records from the partition's end
+    std::uint64_t writable_offset = 0;   // The target would take this one.
+    std::uint64_t deferred_bytes = 0;    // of those made dead letters, less what was written since
+    std::uint64_t sampled_offset = 0;    // the newest of the last sample that was mostly writable
+    std::uint32_t writable_samples = 0;  // such samples in a row, each of new records
+    std::size_t probed = 0;              // of `pending`
+    SharedBytes newest = {};             // a few records from the partition's end
 
     // The open calls, or 0.
     std::uint64_t follow_call = 0;

@@ -15,6 +15,7 @@ namespace {
 
 // At each attempt to write a deferred record, from each end of the backlog.
 constexpr std::size_t kProbedRecords = 8;
+constexpr std::uint32_t kWritableSamplesMin = 3;
 
 }  // namespace
 
@@ -166,15 +167,23 @@ bool Writer::FindWritableRecord(Partition& partition, std::size_t reason_bytes) 
     ++probes;
     if (!result.ok()) continue;
     writable = writable.value_or(offset);
-    // A stray old reading must not push a backlog out through the limit of the dead letters. Then
-    // it takes most of the newest records to show that the deferred ones are the strays.
+    // A device's late readings must not push a backlog out through the limit of the dead letters.
+    // Then most new records must be writable for a while, to show that the deferred ones are the
+    // strays.
     const std::uint64_t bytes = each.position.bytes - pending.front().record.position.bytes +
                                 (offset - first_offset) * reason_bytes;
     const bool fits = partition.deferred_bytes + bytes <= dead_letter_bytes_ / 2;
     if (!fits && (probes > kProbedRecords || ++successes <= kProbedRecords / 2)) continue;
+    if (!fits && offset > partition.sampled_offset) {
+      partition.sampled_offset = *writable;
+      ++partition.writable_samples;
+    }
+    if (!fits && partition.writable_samples < kWritableSamplesMin) break;
     partition.writable_offset = fits ? offset : *writable;
+    partition.writable_samples = 0;
     return true;
   }
+  if (successes <= kProbedRecords / 2) partition.writable_samples = 0;
   if (partition.read_call == 0 && partition.end_call == 0 && partition.newest_call == 0) {
     Call(partition, partition.end_call,
          streams::call::Read{.key = {definition_.stream, partition.state.partition},

@@ -139,6 +139,10 @@ TEST_F(SinkRestore, TheSeekAfterForgottenRetriesPassesOverNothing) {
   RunFor(kNoticeMs, 1000);
   ASSERT_EQ(GetStopCause(), Cause::kRetriesForgotten);
   EXPECT_THAT(target.data.rows, ElementsAre("a"));
+  target.is_away = true;
+  RunFor(60'000, 1000);
+  EXPECT_THAT(GetState().last_error, HasSubstr(kDeadLettersUncertain));
+  target.is_away = false;
 
   target.data.DeleteFrom(target.data.cursor->stop.time_us);
   Seek(4);

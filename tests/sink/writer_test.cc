@@ -148,21 +148,27 @@ TEST_F(SinkWriter, ADeferredRecordWaitsUntilItHoldsUpAWritableOne) {
   EXPECT_EQ(GetState().kind, PartitionState::Kind::kRunning);
 }
 
-TEST_F(SinkWriter, AStrayWritableRecordDoesNotCostABacklogThatTheDeadLettersCannotHold) {
+TEST_F(SinkWriter, LateReadingsDoNotCostABacklogThatTheDeadLettersCannotHold) {
   settings.retry_max = settings.retry_min;
   defined.streams[3].retention.max_bytes = 2000;
   Define();
   Restart();
-  for (int i = 0; i <= 40; ++i) Publish("s/0", i < 40 ? "<now" : "late");
-  RunFor(1000);
+  const auto publish = [this](int count, const char* payload) {
+    for (; count > 0; --count) Publish("s/0", payload);
+    RunFor(1000);
+  };
+  for (int burst = 0; burst < 4; ++burst) {
+    publish(40, "<now");
+    publish(10, "late");
+  }
   EXPECT_EQ(position().dead_letters, 0U);
   target.deferred = '>';
   RunFor(500);
-  EXPECT_THAT(target.data.rows, SizeIs(41));
+  EXPECT_THAT(target.data.rows, SizeIs(200));
 
-  for (int i = 0; i < 45; ++i) Publish("s/0", i < 40 ? ">old" : "now");
-  RunFor(1000);
-  EXPECT_THAT(target.data.rows, SizeIs(46));
+  publish(40, ">old");
+  for (int sample = 0; sample < 3; ++sample) publish(5, "now");
+  EXPECT_THAT(target.data.rows, SizeIs(215));
 }
 
 TEST_F(SinkWriter, SkippedRecordsAreCountedAndAreNoDeadLetters) {
