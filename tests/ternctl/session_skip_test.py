@@ -28,13 +28,16 @@ class StuckSession(unittest.TestCase):
         client.subscribe("home/#", qos=1)
         self.assertIn("no undelivered message", ternctl("sessions", "skip", "logger"))
         self.assertIn("no session of nobody", ternctl("sessions", "skip", "nobody"))
-        for topic, status in ("home/\t", 400), ("home/poison", 200), ("home/next", 200):
+        for topic, status in ("home/\t", 400), ("home/poison", 200), ("home/forced", 200), ("home/next", 200):
             self.assertEqual(ask(broker, "POST", "/publish", {"topic": topic, "text": "ab", "qos": 1})[0], status)
+        self.assertIn("would be disconnected", ternctl("explain", "--topic", "home/\t"))
         for _ in range(3):
             client.expect_publish(topic="home/poison")
             client = connect()
         wait_for(lambda: "home/poison" in ternctl("health"), "the problem", 60, 0.2)
         self.assertEqual(ternctl("sessions", "skip", "logger"), "skipped home/poison (QoS 1, 2 bytes)\n")
+        self.assertIn("not known to be stuck", ternctl("sessions", "skip", "logger"))
+        self.assertIn("skipped home/forced", ternctl("sessions", "skip", "logger", "--force"))
         client = connect()
         client.ack(PUBACK, client.expect_publish(topic="home/next").packet_id)
         wait_for(lambda: "home/poison" not in str(ask(broker, "GET", "/problems")[1]["problems"]), "its end", 60, 0.2)

@@ -16,7 +16,7 @@ namespace tern::ctl {
 
 // What the command line says of one field of the request.
 struct Parameter {
-  enum class Kind { kArgument, kOptionalArgument, kOption, kNumber };
+  enum class Kind { kArgument, kOptionalArgument, kOption, kNumber, kFlag };
   Kind kind;
   const char* name;   // "CLIENT" or "--limit"
   const char* field;  // "client_id"

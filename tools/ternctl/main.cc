@@ -171,6 +171,11 @@ void AddConfig(CLI::App& app, Arguments& arguments) {
 
 void AddParameter(CLI::App& command, const ctl::Parameter& parameter, std::string& value) {
   using enum ctl::Parameter::Kind;
+  if (parameter.kind == kFlag) {
+    command.add_flag_callback(
+        parameter.name, [&value] { value = "true"; }, parameter.help);
+    return;
+  }
   CLI::Option* option = command.add_option(parameter.name, value, parameter.help);
   if (parameter.kind == kArgument) option->required();
   if (parameter.kind == kNumber)

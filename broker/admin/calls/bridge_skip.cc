@@ -22,6 +22,7 @@ struct SkipTarget {
   std::string client_id;
   std::string kind;  // "bridge" or "client"
   std::string name;
+  bool must_be_stuck = false;
 };
 
 // On the store's loop. kUnavailable: nothing was proposed, and another attempt may succeed.
@@ -29,6 +30,12 @@ void ProposeSkip(replica::Store& store, const SkipTarget& target, const FirstBri
                  bool disconnect, const std::shared_ptr<CommitReply>& reply) {
   using Result = replica::BridgeQueueEditor::SkipResult;
   auto editor = store.EditShardOf(target.client_id).EditQueue(target.client_id);
+  if (editor && target.must_be_stuck && !editor->IsStuckAt(first.sequence)) {
+    return reply->Set({Outcome::Kind::kConflict,
+                       "nothing was skipped: client " + target.name +
+                           " is not known to be stuck at its first message; see 'ternctl sessions "
+                           "queue', and add --force to discard it anyway"});
+  }
   switch (editor ? editor->Skip(first.session, first.sequence, disconnect) : Result::kBusy) {
     case Result::kProposed:
       // Logged here, because the commit may outlast the call.
@@ -84,10 +91,10 @@ Outcome SkipBridgeMessage(replica::ShardLoop& store, const std::string& name,
   return outcome;
 }
 
-Outcome SkipSessionMessage(replica::ShardLoop& store, const std::string& client_id,
+Outcome SkipSessionMessage(replica::ShardLoop& store, const std::string& client_id, bool force,
                            ternmq::admin::v1::SkippedMessage& skipped) {
   ternmq::admin::v1::BridgeMessage first;
-  Outcome outcome = SkipFirstMessage(store, {client_id, "client", client_id}, first);
+  Outcome outcome = SkipFirstMessage(store, {client_id, "client", client_id, !force}, first);
   skipped.set_topic(first.topic());
   skipped.set_qos(first.qos());
   skipped.set_payload_bytes(first.payload_bytes());

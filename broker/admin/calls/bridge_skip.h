@@ -14,7 +14,7 @@ namespace tern::admin {
 Outcome SkipBridgeMessage(replica::ShardLoop& store, const std::string& name,
                           ternmq::admin::v1::BridgeMessage& skipped);
 // The same for a client.
-Outcome SkipSessionMessage(replica::ShardLoop& store, const std::string& client_id,
+Outcome SkipSessionMessage(replica::ShardLoop& store, const std::string& client_id, bool force,
                            ternmq::admin::v1::SkippedMessage& skipped);
 
 }  // namespace tern::admin

@@ -120,7 +120,7 @@ void AddSessionCalls(NodeCalls& node, CallTable& table) {
   table.Add<v1::SkipSessionMessageRequest, v1::SkipSessionMessageResponse>(
       "SkipSessionMessage", [&node](const auto& request, auto& answer) {
         return SkipSessionMessage(node.store().OfClient(request.client_id()), request.client_id(),
-                                  *answer.mutable_skipped());
+                                  request.force(), *answer.mutable_skipped());
       });
   table.Add<v1::DeleteSessionRequest, v1::DeleteSessionResponse>(
       "DeleteSession",

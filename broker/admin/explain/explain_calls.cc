@@ -22,6 +22,7 @@
 #include "broker/admin/explain/topic_match.h"
 #include "broker/admin/sinks/sink_report.h"
 #include "broker/admin/streams/shard_rpc.h"
+#include "broker/mqtt/control_characters.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/reserved_ids.h"
 #include "broker/sink/target.h"
@@ -190,6 +191,10 @@ Outcome CheckMessageQuery(const NodeCalls& node, v1::ExplainMessageRequest& quer
   if (mqtt::LevelCount(node.SplitTopic(query.topic()).local) > settings.max_topic_levels) {
     return {Outcome::Kind::kInvalid,
             "topic: more levels than mqtt.max_topic_levels; its publisher would be disconnected"};
+  }
+  if (settings.reject_control_characters && mqtt::HasControlCharacter(query.topic())) {
+    return {Outcome::Kind::kInvalid,
+            std::string(mqtt::kControlCharacterRule) + "; its publisher would be disconnected"};
   }
   // The broker publishes its statistics with QoS 0.
   const bool is_statistic = query.topic().starts_with("$SYS/") && query.from().empty();

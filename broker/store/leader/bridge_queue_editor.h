@@ -10,6 +10,7 @@
 #include "broker/store/leader/led_session.h"
 #include "broker/store/leader/session_import.h"
 #include "broker/store/leader/shard_editor.h"
+#include "broker/store/leader/stuck_sessions.h"
 #include "broker/store/state/session_records.h"
 
 namespace tern::replica {
@@ -32,6 +33,10 @@ class BridgeQueueEditor {
   // Proposes to remove the message, if FindFirstUndelivered() still returns it. A connection that
   // may have it in flight is closed, because its window could not be corrected.
   [[nodiscard]] SkipResult Skip(SessionId session, std::uint64_t sequence, bool disconnect);
+
+  [[nodiscard]] bool IsStuckAt(std::uint64_t sequence) const {
+    return StuckSessions::IsStuckAt(session_, sequence);
+  }
 
   [[nodiscard]] SessionImport BeginAppend();
 

@@ -33,6 +33,11 @@ class StuckSessions {
   static constexpr std::int64_t kProbeMs = 3000;
   [[nodiscard]] static bool NeedsProbe(const Shard& state, const LedSession& session);
 
+  [[nodiscard]] static bool IsStuckAt(const LedSession& session, std::uint64_t sequence) {
+    return session.stuck_connections >= kConnectionsMin &&
+           session.stuck_at == static_cast<std::uint32_t>(sequence);
+  }
+
   // Before the session's feed is closed.
   void NoteConnectionEnd(const Shard& state, LedSession& session, std::int64_t now_ms);
   // Those whose message is still queued.
