@@ -60,11 +60,11 @@ TEST_F(WorkQueueProblems, MembersThatFinishNothingAreListed) {
   EXPECT_THAT(CheckAfter(0), IsEmpty());
   EXPECT_THAT(CheckAfter(600), IsEmpty());
   queue().lag = 3;
-  EXPECT_THAT(CheckAfter(60), IsEmpty());
+  EXPECT_THAT(CheckAfter(40), IsEmpty());
   EXPECT_THAT(CheckAfter(1), ElementsAre("consumer_stalled"));
   ++queue().finished;
   EXPECT_THAT(CheckAfter(1), IsEmpty());
-  EXPECT_THAT(CheckAfter(61), ElementsAre("consumer_stalled"));
+  EXPECT_THAT(CheckAfter(41), ElementsAre("consumer_stalled"));
   queue().lag = 0;
   EXPECT_THAT(CheckAfter(1), IsEmpty());
 }

@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import sys
 import unittest
@@ -248,6 +249,20 @@ class FastWorkers(WorkersTest):
 
     def test_jobs_that_wait_longer_than_the_timeout(self):
         self.check_each_job_runs_once(16, 0.7, ack_timeout="4s")
+
+
+class HangingJob(WorkersTest):
+    def test_it_ends_the_worker_before_the_queue_gives_it_to_another(self):
+        for language, (command, definition) in self.JOBS.items():
+            self.add_queue(language)
+            self.publish(f"{language}/a", ["1 1000"])
+            snippet = re.search(f"```{language}\n(.*?)```", MANUAL.read_text(), re.S)[1]
+            snippet, limits = re.subn(r"\b25(000)?\)", r"1\1)", snippet)
+            self.assertEqual(limits, 1)
+            source = definition + snippet.replace("1883", str(self.port)).replace("$queue/jobs", f"$queue/{language}")
+            done = subprocess.run([*command, source], env={**os.environ, "NODE_PATH": installed_modules()}, timeout=25)
+            self.assertIn(done.returncode, (1, -signal.SIGALRM))
+            self.wait_for_queue(language, finished=0, lag_messages=1, member_count=0)
 
 
 class SlowWorkers(WorkersTest):

@@ -81,9 +81,8 @@ void StreamProblems::Check(const StreamStatus& status, v1::NodeFindings& finding
       add(problem::kConsumerLagging, queue.name,
           " has an unfinished message older than 15 minutes");
     }
-    // A job may take as long as its timeout, and so may its next attempt.
-    const double patience_s =
-        std::max(kUnattendedSeconds, 2 * static_cast<double>(queue.ack_timeout_ms) / 1000);
+    // A job may take as long as its timeout, counted from the check before it began.
+    const double patience_s = std::max(30.0, static_cast<double>(queue.ack_timeout_ms) / 1000) + 10;
     if (TrackProgress(status, id, info) > patience_s && info.member_count() != 0) {
       add(problem::kConsumerStalled, queue.name,
           " has a backlog that its members do not finish; a job may hang or crash them");

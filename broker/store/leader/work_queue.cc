@@ -233,8 +233,10 @@ void WorkQueue::Settle(Job& job, streams::Outcome outcome) {
   }
   if (outcome == Outcome::kTimedOut && context_.now_ms >= next_warning_ms_) {
     next_warning_ms_ = context_.now_ms + kQueueWarningIntervalMs;
-    log::Warn("a worker did not acknowledge in time; for slow jobs, raise the queue's ack_timeout",
-              {{"queue", definition_.name}, {"topic", job.topic->first}});
+    log::Warn(
+        "a worker did not acknowledge in time; limit jobs that hang in the worker, or raise the "
+        "queue's ack_timeout for slow ones",
+        {{"queue", definition_.name}, {"topic", job.topic->first}});
   }
   if (++job.failures >= definition_.attempts || outcome == Outcome::kRejected) {
     return Bury(job, NameFailure(outcome));
