@@ -3,6 +3,8 @@ file(GLOB_RECURSE files RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *
 set(type.html text/html)
 set(type.css text/css)
 set(type.js text/javascript)
+set(type.md text/plain)
+list(APPEND files ../../../deploy/docs/runbooks.md)
 
 set(embedded)
 set(declarations)
@@ -16,7 +18,7 @@ foreach(file IN LISTS files)
     DEPENDS ${file} ${PROJECT_SOURCE_DIR}/proto/embed.cmake VERBATIM)
   list(APPEND embedded ${bytes})
   cmake_path(GET file EXTENSION LAST_ONLY extension)
-  string(REGEX REPLACE "^index.html$" "" path ${file})
+  string(REGEX REPLACE "^index.html$|^.*/docs/" "" path ${file})
   string(APPEND declarations "extern const unsigned char ${name}[];\nextern const unsigned long ${name}_size;\n")
   string(APPEND rows "{\"/${path}\", \"${type${extension}}; charset=utf-8\",\n"
                      " {reinterpret_cast<const char*>(${name}), ${name}_size}},\n")

@@ -240,6 +240,10 @@ Outcome ReadDetails(NodeCalls& node, const v1::ScanRequest& request, v1::ScanRes
 Outcome RunScanStep(NodeCalls& node, const v1::ScanRequest& request, v1::ScanResponse& response) {
   SearchQuery query;
   if (Outcome parsed = ParseSearchQuery(request.query(), query); !parsed.done()) return parsed;
+  // Only `prefix` narrows the scan to a range.
+  if (!node.GetAccounts()->reserves_tenant_prefix && query.prefix.empty()) {
+    query.prefix.swap(query.local_prefix);
+  }
   switch (request.step()) {
     case v1::ScanRequest::CONNECTIONS:
       return ScanConnections(node, query, response);

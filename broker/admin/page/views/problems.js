@@ -6,6 +6,7 @@ import { staleNotice } from '../lib/panel.js'
 import { poll } from '../lib/poll.js'
 import { linkTo, linkToItem } from '../lib/route.js'
 import { badge, clientLink, missingNotice, name, reasonText } from '../lib/widgets.js'
+import { runbookLink } from './runbook.js'
 
 const LINKS = new Map([
   ['cluster', () => linkTo('nodes')],
@@ -37,7 +38,7 @@ function renderItem (item) {
     h('span', {}, item.until ? badge('plain', 'resolved') : badge(tone, item.severity)),
     h('strong', {}, renderSubject(item)),
     h('div', {}, reasonText(item.message),
-      h('small', {}, describePeriod(item), ' · Runbook: ', h('code', {}, item.runbook))))
+      h('small', {}, describePeriod(item), ' · ', runbookLink(item.runbook, 'Runbook'))))
 }
 
 export function problemsPanel ({ signal }) {
