@@ -36,6 +36,19 @@ std::optional<std::string_view> TakeTokenTenant(std::string_view& words) {
   return last.substr(kKey.size());
 }
 
+// Whether they differ only in one place, of at most two letters.
+bool IsTypoOf(std::string_view word, std::string_view key) {
+  while (!word.empty() && key.starts_with(word.front())) {
+    word.remove_prefix(1);
+    key.remove_prefix(1);
+  }
+  while (!word.empty() && key.ends_with(word.back())) {
+    word.remove_suffix(1);
+    key.remove_suffix(1);
+  }
+  return word.size() <= 2 && key.size() <= 2;
+}
+
 // Whether a name could be a mistyped tenant=TENANT. Names such as tenant-admin and
 // CN=alice are not.
 bool ResemblesConfinement(std::string_view text) {
@@ -47,15 +60,8 @@ bool ResemblesConfinement(std::string_view text) {
       word += static_cast<char>(std::tolower(c));
       continue;
     }
-    // Misspelled, it keeps most of its letters and gains few.
-    std::string extra = word;
-    for (const char letter : kKey) {
-      if (const auto at = extra.find(letter); at != std::string::npos) extra.erase(at, 1);
-    }
-    const std::size_t kept = word.size() - extra.size();
     const bool has_key = word.find(kKey) != std::string::npos;
-    if ((c == '=' || c == ':') && (has_key || (kept >= 5 && extra.size() <= 2) || word == "t"))
-      return true;
+    if ((c == '=' || c == ':') && (has_key || IsTypoOf(word, kKey) || word == "t")) return true;
     if (word == kKey && std::isdigit(c) == 0 &&
         std::string_view("-_.@").find(text[i]) == std::string_view::npos)
       return true;

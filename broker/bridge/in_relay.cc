@@ -194,7 +194,7 @@ bool InRelay::WouldBlockOtherTenants(std::string_view remote_topic) {
   const std::string_view topic = context_.topics.ToLocal(remote_topic, topic_buffer_).value_or("");
   const std::string_view tenant = tenancy::SplitTopic(topic).tenant;
   const auto serves_others = [tenant](const std::string& filter) {
-    return tenancy::SplitTopic(filter).tenant != tenant;
+    return tenancy::HasPrefix(filter) && tenancy::SplitTopic(filter).tenant != tenant;
   };
   return !tenant.empty() && !sessions.publisher().HasFullGlobalStream(topic) &&
          std::ranges::any_of(context_.topics.ListIncomingFilters(), serves_others);

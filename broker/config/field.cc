@@ -518,7 +518,8 @@ std::string Describe(Form form, Range range, const T* value) {
     if (form == Form::kBytes) what = "a size";
     if (kIsDuration<T>) what = "a duration";
     return std::string(what) + " from " + FormatNumber(range.min, form, value) + " to " +
-           FormatNumber(max, form, value) + (form == Form::kOrNever ? ", or never" : "");
+           FormatNumber(max, form, value) + (form == Form::kOrNever ? ", or never" : "") +
+           (range.is_quota ? ", or unlimited" : "");
   } else {
     return JoinWords(Words(value));
   }

@@ -98,6 +98,9 @@ TEST(AdminTokens, AMistypedTenantIsReported) {
     EXPECT_THAT(parsed.problems, IsEmpty()) << rest;
     EXPECT_THAT(parsed.doubtful_lines, ElementsAre(1U)) << rest;
   }
+  for (const char* rest : {" read intranet:grafana", " read content:bot", " read antenna:1"}) {
+    EXPECT_THAT(ParseAdminTokens(std::string(kAlice) + rest).problems, IsEmpty()) << rest;
+  }
 }
 
 TEST(AdminTokens, AFileNeedsOne) {

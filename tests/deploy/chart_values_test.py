@@ -113,6 +113,10 @@ class Values(unittest.TestCase):
                               check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
 
+    def test_quotas_have_the_spellings_of_the_broker(self):
+        tenant = {"name": "a", "max_sessions": "10_000", "publish_bytes_rate": "5MiB/s", "max_stored_bytes": "unlimited"}
+        self.assertIn("5MiB/s", get_config_text({"config": {"tenants": [tenant]}}))
+
     def test_wrong_values_are_refused_by_name(self):
         for values, reason in REFUSED + INCONSISTENT:
             with self.subTest(values):

@@ -132,7 +132,7 @@ class TenantBridgeTest(BridgeCase):
         self.await_log(self.local, "bridge dropped a message", topic="to/acme/commands", reason="refused")
 
         self.publish(self.remote, "own/acme/commands", b"waits", retain=True)
-        self.configure(make_rule("acme/commands", "in", remote_prefix="own/", local_prefix="$tenant/"))
+        self.configure(make_rule("acme/commands", "in", remote_prefix="own/", local_prefix="$tenant/"), make_rule("site/#", "in"))
         wait_for(lambda: "which stays at the remote broker" in self.local.log(), "the message to wait", DEADLINE_S)
 
 
