@@ -42,6 +42,8 @@ std::string_view ToString(DropReason reason) noexcept {
       return "tenant_full";
     case DropReason::kUnacknowledged:
       return "unacknowledged";
+    case DropReason::kControlCharacter:
+      return "control_character";
   }
   return "unknown";
 }

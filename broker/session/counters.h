@@ -13,27 +13,28 @@ namespace tern::session {
 
 // Why a message, or one subscriber's copy of it, came to nothing. Every drop has exactly one.
 enum class DropReason : std::uint8_t {
-  kNoSubscriber,    // nobody wanted it
-  kNotAuthorized,   // the publisher, or the subscriber, may not
-  kSlowSubscriber,  // QoS 0, and the subscriber's output is full
-  kQueueFull,       // the session's queue is full
-  kExpired,         // message expiry interval
-  kTooLarge,        // above the subscriber's maximum packet size
-  kOffline,         // QoS 0, and the durable subscriber is away
-  kSessionEnded,    // queued for a session that ended
-  kHandoffFull,     // QoS 0, and another loop is behind
-  kQuota,           // too many user properties, retained store full
-  kDiskFull,        // refused: the node has no room to store it
-  kLeaderChanged,   // unanswered when its connection had ended and the store's leader changed
-  kUnprocessed,     // read, but its connection was aborted before it could be routed
-  kHookDropped,     // an interceptor dropped it
-  kHookRefused,     // an interceptor refused it
-  kHookFailed,      // refused, because a hook failed
-  kStreamFull,      // refused, or not kept, by a stream with `full: refuse`
-  kTenantFull,      // refused, or not queued: its tenant has reached max_stored_bytes
-  kUnacknowledged,  // sent, but the subscriber acknowledges only later ones
+  kNoSubscriber,      // nobody wanted it
+  kNotAuthorized,     // the publisher, or the subscriber, may not
+  kSlowSubscriber,    // QoS 0, and the subscriber's output is full
+  kQueueFull,         // the session's queue is full
+  kExpired,           // message expiry interval
+  kTooLarge,          // above the subscriber's maximum packet size
+  kOffline,           // QoS 0, and the durable subscriber is away
+  kSessionEnded,      // queued for a session that ended
+  kHandoffFull,       // QoS 0, and another loop is behind
+  kQuota,             // too many user properties, retained store full
+  kDiskFull,          // refused: the node has no room to store it
+  kLeaderChanged,     // unanswered when its connection had ended and the store's leader changed
+  kUnprocessed,       // read, but its connection was aborted before it could be routed
+  kHookDropped,       // an interceptor dropped it
+  kHookRefused,       // an interceptor refused it
+  kHookFailed,        // refused, because a hook failed
+  kStreamFull,        // refused, or not kept, by a stream with `full: refuse`
+  kTenantFull,        // refused, or not queued: its tenant has reached max_stored_bytes
+  kUnacknowledged,    // sent, but the subscriber acknowledges only later ones
+  kControlCharacter,  // stored before mqtt.reject_control_characters was set
 };
-inline constexpr std::size_t kDropReasons = 19;
+inline constexpr std::size_t kDropReasons = 20;
 [[nodiscard]] std::string_view ToString(DropReason reason) noexcept;
 
 // Why a new subscription may get a live copy that is older than its retained replay (G7).

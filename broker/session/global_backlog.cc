@@ -14,7 +14,7 @@ constexpr std::uint64_t kChargeBacklogMs = 50;
 void GlobalBacklog::Add(std::string_view topic, const tenancy::Amount& change) {
   tenants_.Add(topic, change);
   // The timer runs for as long as anything waits.
-  if (std::exchange(bytes_, bytes_ + change.bytes) != 0 || timer_.armed()) return;
+  if (timer_.armed()) return;
   if (sessions_.store().GetLedger() != nullptr)
     sessions_.Arm(timer_, sessions_.now_ms() + kChargeBacklogMs);
 }
@@ -23,7 +23,7 @@ bool GlobalBacklog::ExceedsShare(std::string_view tenant) const {
   // A large tenant's messages stay when the limit falls, which must not cost a small one.
   const std::uint64_t own = tenants_.Get(tenant).bytes;
   const std::uint64_t limit = sessions_.GetTenantMemoryLimit();
-  return own > limit / 64 && tenancy::ExceedsShare(own, bytes_, limit);
+  return own > limit / 64 && tenancy::ExceedsShare(own, tenants_.total().bytes, limit);
 }
 
 void GlobalBacklog::OnTimer(net::Timer& /*timer*/, std::uint64_t now_ms) {
@@ -39,7 +39,7 @@ void GlobalBacklog::OnTimer(net::Timer& /*timer*/, std::uint64_t now_ms) {
     if (charge.account != nullptr) ledger.Add(*charge.account, change, now_ms);
   }
   std::erase_if(charges_, [](const auto& entry) { return entry.second.bytes == 0; });
-  if (bytes_ != 0) sessions_.Arm(timer_, now_ms + kChargeBacklogMs + charges_.size() / 16);
+  if (!charges_.empty()) sessions_.Arm(timer_, now_ms + kChargeBacklogMs + charges_.size() / 16);
 }
 
 }  // namespace tern::session

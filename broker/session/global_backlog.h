@@ -34,7 +34,6 @@ class GlobalBacklog final : private net::TimerOwner {
 
   Sessions& sessions_;
   tenancy::Holdings tenants_;
-  std::uint64_t bytes_ = 0;
   std::map<std::string, Charge, std::less<>> charges_;
   net::Timer timer_{*this};
 };

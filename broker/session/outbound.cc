@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "broker/mqtt/control_characters.h"
 #include "broker/session/client.h"
 #include "broker/session/expiry_sweep.h"
 #include "broker/session/send.h"
@@ -36,6 +37,11 @@ std::uint32_t GetSecondsLeft(std::uint64_t expires_at_ms, std::uint64_t now_ms) 
 
 Refusal WrongAck() {
   return {Reason::kProtocolError, "the acknowledgement does not match the QoS of the delivery"};
+}
+
+// A stored message may be older than the setting.
+bool HasForbiddenTopic(const mqtt::MessageView& message, const Sessions& sessions) {
+  return sessions.settings().reject_control_characters && mqtt::HasControlCharacter(message.topic);
 }
 
 }  // namespace
@@ -119,11 +125,14 @@ void Outbound::Deliver(Publication& publication, const Grant& grant) {
     Drop(DropReason::kTooLarge, publication.message(), publisher);
     return;
   }
+  if (grant.patient && HasForbiddenTopic(publication.message(), sessions_)) {
+    return Drop(DropReason::kControlCharacter, publication.message(), publisher);
+  }
   if (grant.held) return Enqueue(publication, grant);
   if (grant.patient) NoteReplayBacklog();
   if (grant.qos == QoS::k0 && !grant.patient) {
     if (blocked() || qos0_waits()) {
-      if (CanQueueQos0()) return Enqueue(publication, grant);
+      if (CanQueueQos0(publication.message().topic)) return Enqueue(publication, grant);
       Drop(WhyQos0IsDropped(), publication.message(), publisher);
       return;
     }
@@ -139,10 +148,17 @@ void Outbound::Resume(const Delivery& delivery) {
   mqtt::MessageView view = delivery.message->view();
   view.expiry_s = delivery.expiry_s;
   Publication publication(view, delivery.message->shared_payload(), {}, sessions_.frames());
-  const bool allowed = MayReceive(view);
-  if (!allowed || !Fits(publication, delivery.qos, delivery.subscription_identifiers)) {
+  std::optional<DropReason> drop;
+  if (!MayReceive(view)) {
+    drop = DropReason::kNotAuthorized;
+  } else if (!Fits(publication, delivery.qos, delivery.subscription_identifiers)) {
+    drop = DropReason::kTooLarge;
+  } else if (HasForbiddenTopic(view, sessions_)) {
+    drop = DropReason::kControlCharacter;
+  }
+  if (drop) {
     // As if it had been sent and acknowledged [MQTT-3.1.2-25].
-    Drop(allowed ? DropReason::kTooLarge : DropReason::kNotAuthorized, view);
+    Drop(*drop, view);
     if (delivery.sequence != 0) {
       sessions_.store().Finished(connection_.handle(), delivery.sequence);
     }
@@ -152,7 +168,7 @@ void Outbound::Resume(const Delivery& delivery) {
   const bool waits = blocked() || !idle() || lacks_room;
   const bool live_qos0 = delivery.qos == QoS::k0 && delivery.sequence == 0;
   if ((delivery.retain && !live_qos0) || lacks_room) state().replay_backlog = true;
-  if (waits && live_qos0 && !CanQueueQos0()) {
+  if (waits && live_qos0 && !CanQueueQos0(view.topic)) {
     Drop(WhyQos0IsDropped(), view);
     return;
   }
@@ -488,17 +504,14 @@ void Outbound::ReportLost() {
 Forecast Outbound::ForecastDelivery(QoS qos, std::string_view topic) const {
   if (qos == QoS::k0) {
     if (!blocked() && !qos0_waits()) return Forecast::kSent;
-    return CanQueueQos0() ? Forecast::kQueued : Forecast::kSlowSubscriber;
+    return CanQueueQos0(topic) ? Forecast::kQueued : Forecast::kSlowSubscriber;
   }
   if (!has_backlog() && WindowHasRoom() && !blocked()) return Forecast::kSent;
   const config::Mqtt& settings = sessions_.settings();
   if (settings.max_queued_messages == 0) return Forecast::kQueueFull;
   // The size of the message is not known, so it is taken to be that of the last one.
   const std::size_t cost = idle() ? 0 : state_->queue->back().message->cost();
-  const std::string_view payer = FindPayer(topic);
-  if (payer.empty() ? !IsQueueFull(cost) : FindRoom(payer, cost) == tenancy::QueueRoom::kFree) {
-    return Forecast::kQueued;
-  }
+  if (!IsQueueFull(FindPayer(topic), cost)) return Forecast::kQueued;
   if (state_->queue->front().expires_at_ms <= sessions_.now_ms()) return Forecast::kQueued;
   return settings.queue_full == config::QueueFull::kRejectNewest ? Forecast::kQueueFull
                                                                  : Forecast::kReplacesOldest;
@@ -594,22 +607,28 @@ void Outbound::RemoveExpired() {
   if (state_->queue->empty()) state_->queue.reset();
 }
 
-bool Outbound::IsQueueFull(std::size_t cost) const {
-  if (idle()) return false;
+bool Outbound::IsQueueFull(std::string_view payer, std::size_t cost) const {
   const config::Mqtt& settings = sessions_.settings();
-  const std::size_t messages = queued() - state_->waiting_qos0;
-  const std::uint64_t bytes = state_->queued_bytes - state_->waiting_qos0_bytes;
+  const auto [messages, bytes] = CountQueued(payer, /*is_live_qos0=*/false);
   return messages > 0 &&
-         (messages >= settings.max_queued_messages || bytes + cost > settings.max_queued_bytes);
+         (messages >= settings.max_queued_messages || bytes + cost > settings.max_queued_bytes ||
+          (!payer.empty() && sessions_.global_backlog().ExceedsShare(payer)));
 }
 
 bool Outbound::MakeRoom(std::string_view topic, std::size_t cost) {
-  if (const auto payer = FindPayer(topic); !payer.empty()) return MakeRoomInShare(payer, cost);
   const config::Mqtt& settings = sessions_.settings();
-  if (IsQueueFull(cost)) RemoveExpired();
-  while (IsQueueFull(cost)) {
+  const std::string_view payer = FindPayer(topic);
+  if (IsQueueFull(payer, cost)) RemoveExpired();
+  for (std::size_t position = 0; IsQueueFull(payer, cost);) {
     if (settings.queue_full == config::QueueFull::kRejectNewest) return false;
-    const Queued oldest = Pop();
+    if (position != 0 && position >= std::min(queued() - held(), tenancy::kOwnOldestSearchMax)) {
+      return false;
+    }
+    if (FindPayer((*state_->queue)[position].message->view().topic) != payer) {
+      ++position;
+      continue;
+    }
+    const Queued oldest = Pop(position);
     Drop(DropReason::kQueueFull, oldest.message->view(), oldest.publisher);
   }
   return settings.max_queued_messages > 0;

@@ -175,7 +175,9 @@ class Outbound {
     bool is_release = false;  // no message, but a PUBREL that is owed from an earlier connection
   };
   struct Queue : std::deque<Queued> {
-    tenancy::Holdings tenants;  // of a global client
+    // Of a global client.
+    tenancy::Holdings tenants;
+    tenancy::Holdings tenants_qos0;
   };
   struct InflightOwed {
     std::uint64_t sequence;
@@ -220,7 +222,7 @@ class Outbound {
   [[nodiscard]] bool qos0_waits() const noexcept {
     return state_ != nullptr && state_->waiting_qos0 > 0;
   }
-  [[nodiscard]] bool CanQueueQos0() const noexcept;
+  [[nodiscard]] bool CanQueueQos0(std::string_view topic) const noexcept;
   [[nodiscard]] std::optional<std::size_t> FindWaitingQos0() const;
   void NoteReplayBacklog();
   void Pump();
@@ -245,12 +247,12 @@ class Outbound {
   void Push(Queued queued, std::size_t ahead_of = 0);
   Queued Pop(std::size_t position = 0);
   void Uncount(const Queued& queued);
-  [[nodiscard]] bool IsQueueFull(std::size_t cost) const;
+  [[nodiscard]] bool IsQueueFull(std::string_view payer, std::size_t cost) const;
   [[nodiscard]] bool MakeRoom(std::string_view topic, std::size_t cost);
-  // Of a global client's queue (outbound_tenants.cc). FindPayer() is empty if it has no share.
+  // The topic's tenant, if the client is global (outbound_tenants.cc). Each payer has the queue's
+  // limits to itself, and so has the empty one.
   [[nodiscard]] std::string_view FindPayer(std::string_view topic) const;
-  [[nodiscard]] tenancy::QueueRoom FindRoom(std::string_view tenant, std::size_t cost) const;
-  [[nodiscard]] bool MakeRoomInShare(std::string_view tenant, std::size_t cost);
+  [[nodiscard]] tenancy::Amount CountQueued(std::string_view payer, bool is_live_qos0) const;
   void Charge(const Queued& queued, const tenancy::Amount& change);
   void RemoveExpired();
   void ForgetOwed(std::uint64_t sequence);

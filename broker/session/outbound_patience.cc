@@ -16,7 +16,7 @@ constexpr std::uint64_t kSkippedGraceMs = 3000;
 
 }  // namespace
 
-bool Outbound::CanQueueQos0() const noexcept {
+bool Outbound::CanQueueQos0(std::string_view topic) const noexcept {
   if (connection_.output_ended()) return false;
   const std::uint32_t messages = state_ == nullptr ? 0 : state_->waiting_qos0;
   const std::uint32_t bytes = state_ == nullptr ? 0 : state_->waiting_qos0_bytes;
@@ -27,10 +27,11 @@ bool Outbound::CanQueueQos0() const noexcept {
   const TenantMeter* const meter = mount_ == nullptr ? nullptr : mount_->quotas().meter;
   if (meter != nullptr && bytes >= meter->GetFreeBytes() / 4) return false;
   const config::Mqtt& settings = sessions_.settings();
-  return messages < settings.max_queued_messages &&
-         bytes < std::min<std::uint64_t>(
-                     {settings.max_queued_bytes, settings.max_output_bytes, INT32_MAX}) &&
-         sessions_.HasMemoryForBursts();
+  const tenancy::Amount own = CountQueued(FindPayer(topic), /*is_live_qos0=*/true);
+  return own.messages < settings.max_queued_messages &&
+         own.bytes <
+             std::min<std::uint64_t>(settings.max_queued_bytes, settings.max_output_bytes) &&
+         bytes < INT32_MAX && sessions_.HasMemoryForBursts();
 }
 
 // A bridge passes its packet identifiers on to the remote broker, and reconnects instead.

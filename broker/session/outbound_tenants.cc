@@ -43,46 +43,27 @@ ClientMemory Outbound::MeasureMemory() {
 }
 
 std::string_view Outbound::FindPayer(std::string_view topic) const {
-  if (mount_ != nullptr || durable_ || !sessions_.uses_tenants()) return {};
+  if (mount_ != nullptr || !sessions_.uses_tenants()) return {};
   return tenancy::SplitTopic(topic).tenant;
 }
 
 void Outbound::Charge(const Queued& queued, const tenancy::Amount& change) {
   const std::string_view topic = queued.message->view().topic;
-  if (mount_ != nullptr || durable_ || queued.live_qos0 || !tenancy::HasPrefix(topic)) return;
-  if (!idle()) state_->queue->tenants.Add(topic, change);
-  sessions_.global_backlog().Add(topic, change);
-}
-
-tenancy::QueueRoom Outbound::FindRoom(std::string_view tenant, std::size_t cost) const {
-  if (idle()) return tenancy::QueueRoom::kFree;
-  if (sessions_.global_backlog().ExceedsShare(tenant)) return tenancy::QueueRoom::kOverShare;
-  const config::Mqtt& settings = sessions_.settings();
-  return tenancy::FindQueueRoom(
-      state_->queue->tenants.Get(tenant),
-      {queued() - state_->waiting_qos0, state_->queued_bytes - state_->waiting_qos0_bytes},
-      {settings.max_queued_messages, settings.max_queued_bytes}, cost);
-}
-
-bool Outbound::MakeRoomInShare(std::string_view tenant, std::size_t cost) {
-  using tenancy::QueueRoom;
-  if (FindRoom(tenant, cost) == QueueRoom::kFree) return true;
-  RemoveExpired();
-  std::size_t position = 0;
-  for (QueueRoom room; (room = FindRoom(tenant, cost)) != QueueRoom::kFree;) {
-    if (sessions_.settings().queue_full == config::QueueFull::kRejectNewest ||
-        position >= std::min(queued() - held(), tenancy::kOwnOldestSearchMax)) {
-      return false;
-    }
-    if (room == QueueRoom::kOverShare &&
-        FindPayer((*state_->queue)[position].message->view().topic) != tenant) {
-      ++position;
-      continue;
-    }
-    const Queued oldest = Pop(position);
-    Drop(DropReason::kQueueFull, oldest.message->view(), oldest.publisher);
+  if (mount_ != nullptr || !tenancy::HasPrefix(topic)) return;
+  if (!idle()) {
+    (queued.live_qos0 ? state_->queue->tenants_qos0 : state_->queue->tenants).Add(topic, change);
   }
-  return true;
+  if (!durable_ && !queued.live_qos0) sessions_.global_backlog().Add(topic, change);
+}
+
+tenancy::Amount Outbound::CountQueued(std::string_view payer, bool is_live_qos0) const {
+  if (idle()) return {};
+  const tenancy::Holdings& tenants =
+      is_live_qos0 ? state_->queue->tenants_qos0 : state_->queue->tenants;
+  if (!payer.empty()) return tenants.Get(payer);
+  tenancy::Amount all{state_->waiting_qos0, state_->waiting_qos0_bytes};
+  if (!is_live_qos0) all = tenancy::Amount{queued(), state_->queued_bytes} + -all;
+  return sessions_.uses_tenants() ? all + -tenants.total() : all;
 }
 
 }  // namespace tern::session

@@ -210,6 +210,8 @@ TEST_F(TenantShares, AtTheQuotaAWillIsDeliveredAndReplacesAValueButAddsNoTopic) 
   }
   EXPECT_THAT(Drain(Join("loud", "away", {}, true)), ElementsAre("a", "b"));
   EXPECT_THAT(Drain(Join("loud", "late", "+")), SizeIs(0));
+  EXPECT_EQ(rig_->Dropped(DropReason::kTenantFull), 2U);
+  EXPECT_EQ(rig_->Dropped(DropReason::kQuota), 0U);
   EXPECT_EQ(Join("loud", "late", "t/0").TakePublishes().at(0).payload, "gone");
 }
 
@@ -266,23 +268,48 @@ TEST_F(TenantShares, ASmallTenantGetsIntoAGlobalSessionThatIsFull) {
   }
 }
 
-TEST_F(TenantShares, OneTenantLeavesRoomInAGlobalSession) {
+TEST_F(TenantShares, EachTenantHasTheLimitsOfAGlobalSessionToItself) {
   options_.settings.max_queued_messages = options_.settings.durable_queue_messages = 40;
   for (const auto policy : {config::QueueFull::kRejectNewest, config::QueueFull::kDropOldest}) {
     for (const bool is_durable : {false, true}) {
       options_.settings.queue_full = policy;
       Start();
       Peer& backend = Join("", "backend", "$tenant/+/t/#", is_durable);
+      backend.Subscribe("t/#", QoS::k1);
       for (int round = 0; round < 2; ++round) {
-        Publish("quiet", 4);
+        Publish("quiet", 19);
+        Publish("", 45);
         Publish("loud", 45);
       }
       const std::vector<std::string> topics = Drain(backend);
-      EXPECT_THAT(topics, testing::Contains(testing::StartsWith("$tenant/quiet/")).Times(8));
-      EXPECT_GE(topics.size(), 30U);
+      const auto count = [&topics](const char* prefix) {
+        return std::ranges::count_if(
+            topics, [prefix](const auto& each) { return each.starts_with(prefix); });
+      };
+      EXPECT_EQ(count("$tenant/quiet/"), 38);
+      EXPECT_EQ(count("$tenant/loud/"), 40);
+      EXPECT_THAT(count("t/"), testing::AnyOf(40, 41));  // One message is in flight.
       EXPECT_EQ(topics.back().ends_with(std::to_string(topics_ - 1)),
                 policy == config::QueueFull::kDropOldest);
     }
+  }
+}
+
+TEST_F(TenantShares, EachTenantHasTheLimitsOfQos0ToItself) {
+  options_.settings.max_queued_messages = 40;
+  for (const bool is_durable : {false, true}) {
+    Start();
+    Peer& backend = Join("", "backend", {}, is_durable);
+    backend.Subscribe("$tenant/+/t/#", QoS::k0);
+    backend.StopReading();
+    Publish("loud", 150, 50'000);
+    Publish("quiet", 40);
+    EXPECT_GT(rig_->Dropped(DropReason::kSlowSubscriber), 0U);
+    backend.GoOnReading();
+    EXPECT_THAT(
+        backend.TakePublishes(),
+        testing::Contains(testing::Field(&Received::topic, testing::StartsWith("$tenant/quiet/")))
+            .Times(40));
   }
 }
 

@@ -42,6 +42,26 @@ class StuckSession(unittest.TestCase):
         client.ack(PUBACK, client.expect_publish(topic="home/next").packet_id)
         wait_for(lambda: "home/poison" not in str(ask(broker, "GET", "/problems")[1]["problems"]), "its end", 60, 0.2)
 
+    def test_a_retained_tab_is_listed_and_the_setting_drops_stored_ones(self):
+        broker = self.enterContext(BrokerProcess(settings={"auth.allow_anonymous": True}))
+        with RawClient(broker.port, 4, "logger", clean=False) as client:
+            client.subscribe("home/#", qos=1)
+            client.disconnect()
+        with RawClient(broker.port) as device:
+            device.publish("home/\t", b"x", 0, retain=True)
+            for topic in ("home/\t1", "home/\t2", "home/good"):
+                device.publish_acked(topic, b"x", retain=topic == "home/good")
+        wait_for(lambda: "retained_control_character" in str(ask(broker, "GET", "/problems")[1]["problems"]), "a problem", 60, 0.2)
+
+        broker.stop()
+        broker.settings["mqtt.reject_control_characters"] = True
+        broker.start()
+        self.enterContext(RawClient(broker.port, 4, "logger", clean=False)).expect_publish(topic="home/good")
+        with RawClient(broker.port) as client:
+            client.subscribe("home/#")
+            self.assertEqual(client.expect_publish().topic, "home/good")
+        wait_for(lambda: broker.metric("ternmq_messages_dropped_total", reason="control_character") == 3, "the drops")
+
 
 if __name__ == "__main__":
     main()

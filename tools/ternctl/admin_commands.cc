@@ -481,7 +481,16 @@ std::span<const AdminCommand> AdminCommands() {
 Answer Run(const AdminCommand& command, const AdminPort& port, const AdminPort::Fields& fields,
            Output output) {
   if (command.rows != nullptr) return RunList(command, port, fields, output);
-  const Json answer = port.Ask(command.verb, command.path, fields);
+  AdminPort::Fields others;
+  Json flags;
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    if (command.parameters[i].kind != kFlag) {
+      others.push_back(fields[i]);
+    } else if (!fields[i].second.empty()) {
+      flags[fields[i].first] = true;
+    }
+  }
+  const Json answer = port.Ask(command.verb, command.path, others, flags);
   if (command.format != nullptr) {
     std::string text = output == Output::kJson ? answer.dump() + "\n" : command.format(answer);
     const std::string missing = ShowMissing(answer.value("missing", Json::array()));

@@ -1,14 +1,22 @@
 #include "broker/admin/handlers/session_problems.h"
 
 #include "broker/admin/overview/problem_kinds.h"
+#include "broker/mqtt/utf8.h"
 #include "broker/store/leader/stuck_sessions.h"
 
 namespace tern::admin {
 
 ternmq::admin::v1::NodeFindings FindSessionProblems(const replica::StoreView& shards) {
   constexpr int kListedMax = 10;
+  constexpr std::size_t kTopicBytesMax = 256;
   ternmq::admin::v1::NodeFindings findings;
   for (const replica::ShardView& shard : shards.own()) {
+    const std::string topic(mqtt::TruncateUtf8(shard.FindJammingTopic(), kTopicBytesMax));
+    if (!topic.empty() && findings.items_size() < kListedMax) {
+      *findings.add_items() = MakeProblem(
+          problem::kRetainedControlCharacter, topic,
+          "the retained topic " + topic + " has a character at which libmosquitto disconnects");
+    }
     for (const replica::StuckSession& stuck : shard.ListStuckSessions()) {
       if (findings.items_size() == kListedMax) return findings;
       *findings.add_items() =

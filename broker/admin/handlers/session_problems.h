@@ -1,4 +1,4 @@
-// The problems of durable sessions that only their store leader sees.
+// The problems of subscribers that only their store leader sees.
 #pragma once
 
 #include "broker/store/store_view.h"

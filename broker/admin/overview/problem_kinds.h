@@ -42,6 +42,7 @@ inline constexpr ProblemKind
     kQueueFull{"queue_full", kWarning, "client", "#ternmqmessagesdropped"},
     kMoreQueuesFull{"queue_full", kWarning, "node", "#ternmqmessagesdropped"},
     kSessionStuck{"session_stuck", kWarning, "client", "#a-session-is-stuck"},
+    kRetainedControlCharacter{"retained_control_character", kWarning, "topic", "#a-retained-topic-has-a-control-character"},
     kMessagesDropped{"messages_dropped", kWarning, "node", "#ternmqmessagesdropped"},
     kAuthUnavailable{"auth_unavailable", kCritical, "node", "#ternmqauthunavailable"},
     kReloadRefused{"reload_refused", kWarning, "node", "#ternmqreloadrefused"},

@@ -59,9 +59,7 @@ void RetainedWriter::Set(const mqtt::MessageView& message, const SharedBytes& sh
   } else {
     reason = Reason::kQuotaExceeded;
     // No client is told that another shard's outbox item was refused.
-    if (of_outbox && !session::IsPresenceTopic(message.topic)) {
-      context_.counters.Drop(DropReason::kQuota);
-    }
+    if (of_outbox) CountUnretained(message.topic);
   }
   if (ticket.number != 0) {
     context_.events.OnRetainedSet(ticket, reason);
@@ -101,14 +99,17 @@ void RetainedWriter::SetFor(std::uint32_t waiter, const Source& source,
                             const mqtt::MessageView& message, const SharedBytes& shared_payload) {
   context_.node.shared.NoteVersionedWrite();
   const auto fitting = FitIntoLimits(message, /*is_from_outbox=*/true);
-  if (!fitting) {
-    if (!session::IsPresenceTopic(message.topic)) context_.counters.Drop(DropReason::kQuota);
-    return;
-  }
+  if (!fitting) return CountUnretained(message.topic);
   RetainProposal proposal;
   proposal.waiter = waiter;
   context_.waiters.Await(waiter);
   Propose(*fitting, shared_payload, source, std::move(proposal));
+}
+
+void RetainedWriter::CountUnretained(std::string_view topic) {
+  if (session::IsPresenceTopic(topic)) return;
+  const bool is_tenant_full = context_.node.full_tenants.Contains(topic);
+  context_.counters.Drop(is_tenant_full ? DropReason::kTenantFull : DropReason::kQuota);
 }
 
 bool RetainedWriter::AdmitTenant(const mqtt::MessageView& message, bool is_from_outbox) {

@@ -53,6 +53,8 @@ class RetainedWriter {
   // What to log for a message; nullopt: nothing, for lack of room.
   [[nodiscard]] std::optional<mqtt::MessageView> FitIntoLimits(const mqtt::MessageView& message,
                                                                bool is_from_outbox);
+  // For an item of an outbox that found no room.
+  void CountUnretained(std::string_view topic);
   // Whether the quota and the share of the topic's tenant allow the value.
   [[nodiscard]] bool AdmitTenant(const mqtt::MessageView& message, bool is_from_outbox);
   [[nodiscard]] std::optional<mqtt::MessageView> FitPresenceEvent(const mqtt::MessageView& event);

@@ -48,6 +48,11 @@ std::vector<StuckSession> ShardView::ListStuckSessions() const {
   return context_->stuck_sessions.List(state(), now_ms());
 }
 
+std::string_view ShardView::FindJammingTopic() const {
+  if (!leads() || context_->settings.reject_control_characters) return {};
+  return context_->retained.FindTopicWithControlCharacter();
+}
+
 std::uint64_t ShardView::CountBacklogBytes() const {
   constexpr std::uint64_t kPackedEntryBytes = 3;
   const ShardTotals& totals = state().totals();

@@ -47,6 +47,9 @@ class ShardView {
   [[nodiscard]] const SessionRecord* FindSession(std::string_view client_id) const;
   // Empty unless it leads.
   [[nodiscard]] std::vector<StuckSession> ListStuckSessions() const;
+  // A retained topic at which subscribers may disconnect. Empty if there is none, or unless it
+  // leads.
+  [[nodiscard]] std::string_view FindJammingTopic() const;
   // Memory of the queued messages, with the index of those that are paged out.
   [[nodiscard]] std::uint64_t CountBacklogBytes() const;
   // The reply to a streams::call::Describe of all streams; empty unless it leads.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/mqtt/control_characters.h"
 #include "broker/session/presence.h"
 
 namespace tern::replica {
@@ -61,6 +62,7 @@ void RetainedStore::Put(session::MessageRef message, std::int64_t expires_at_ms)
     free_.pop_back();
     values_[handle] = std::move(value);
   }
+  if (mqtt::HasControlCharacter(topic)) with_control_characters_.insert(handle);
   if (expires_at_ms != kNever) deadlines_.emplace(expires_at_ms, handle);
   if (const auto replaced = tree_.Set(topic, handle)) Release(*replaced);
 }
@@ -126,6 +128,7 @@ void RetainedStore::Release(routing::RetainedTree::Value handle) {
     presence_bytes_ -= value.message->cost();
   }
   if (value.expires_at_ms != kNever) deadlines_.erase({value.expires_at_ms, handle});
+  with_control_characters_.erase(handle);
   value = {};
   free_.push_back(handle);
 }

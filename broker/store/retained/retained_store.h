@@ -65,6 +65,11 @@ class RetainedStore {
   [[nodiscard]] std::uint64_t presence_messages() const { return presence_messages_; }
   [[nodiscard]] std::uint64_t presence_bytes() const { return presence_bytes_; }
   [[nodiscard]] const tenancy::Holdings& tenants() const { return tenants_; }
+  // Empty if there is none.
+  [[nodiscard]] std::string_view FindTopicWithControlCharacter() const {
+    if (with_control_characters_.empty()) return {};
+    return values_[*with_control_characters_.begin()].message->view().topic;
+  }
   [[nodiscard]] const RetainedLimits& limits() const { return limits_; }
   // Of the largest value that it has ever held.
   [[nodiscard]] std::uint64_t largest_bytes() const { return largest_bytes_; }
@@ -88,6 +93,7 @@ class RetainedStore {
   std::vector<routing::RetainedTree::Value> free_;
   // Of the values that expire: when, and their handle.
   std::set<std::pair<std::int64_t, routing::RetainedTree::Value>> deadlines_;
+  std::set<routing::RetainedTree::Value> with_control_characters_;
   tenancy::Holdings tenants_;
   std::uint64_t bytes_ = 0;
   std::uint64_t presence_messages_ = 0;

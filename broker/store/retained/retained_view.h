@@ -72,6 +72,9 @@ class RetainedView {
 
   // Whether there is room for it. Removes expired values if their room is needed.
   [[nodiscard]] bool MakeRoom(const mqtt::MessageView& message, std::int64_t now_ms);
+  [[nodiscard]] std::string_view FindTopicWithControlCharacter() const {
+    return store_.FindTopicWithControlCharacter();
+  }
   // Whether it would take its tenant beyond its share of the limits (tenancy/usage/share.h).
   [[nodiscard]] bool ExceedsShare(const mqtt::MessageView& message);
   // A value (or, without payload, its end) is proposed; the answer is its number.

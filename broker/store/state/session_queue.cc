@@ -12,15 +12,7 @@ SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimi
                                         const std::optional<std::uint64_t>& now_ms) {
   message.cost = static_cast<std::uint32_t>(MessageCost(message.message->view()));
   if (message.body != 0) message.cost += young_.bodies.GetSize(message.body);
-  const auto is_full = [&] {
-    return message.payer == 0
-               ? IsFull(limits, message.cost)
-               : FindRoom(message.payer, limits, message.cost) != tenancy::QueueRoom::kFree;
-  };
-  const auto is_over_share = [&] {
-    return message.payer != 0 &&
-           FindRoom(message.payer, limits, message.cost) == tenancy::QueueRoom::kOverShare;
-  };
+  const auto is_full = [&] { return IsFull(limits, message.cost, message.payer); };
   Pushed result{0, 0, 0};
   if (is_full() && now_ms) {
     result.expired =
@@ -28,7 +20,7 @@ SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimi
   }
   while (is_full()) {
     if (limits.when_full == config::QueueFull::kRejectNewest ||
-        !DropOldest(in_flight_max, is_over_share() ? message.payer : 0U, result.last_dropped)) {
+        !DropOldest(in_flight_max, message.payer, result.last_dropped)) {
       result.last_dropped = message.message;
       return result;
     }
@@ -51,10 +43,17 @@ SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimi
   return result;
 }
 
-tenancy::QueueRoom SessionQueue::FindRoom(TenantCounts::Slot payer, const QueueLimits& limits,
-                                          std::uint64_t cost) const {
-  return tenancy::FindQueueRoom(young_.tenants.GetCopies(*this, payer), {waiting_, waiting_bytes_},
-                                {limits.messages, limits.bytes}, cost);
+bool SessionQueue::IsFull(const QueueLimits& limits, std::uint64_t cost,
+                          TenantCounts::Slot payer) const {
+  const auto fills = [&](std::uint64_t messages, std::uint64_t bytes) {
+    return messages >= limits.messages || (messages > 0 && bytes + cost > limits.bytes);
+  };
+  if (!fills(waiting_, waiting_bytes_)) return false;
+  // These include the copies in flight.
+  const tenancy::Amount copies = young_.tenants.GetCopies(*this, payer);
+  if (payer != 0) return fills(copies.messages, copies.bytes);
+  return fills(waiting_ - std::min<std::uint64_t>(waiting_, copies.messages),
+               waiting_bytes_ - std::min<std::uint64_t>(waiting_bytes_, copies.bytes));
 }
 
 std::uint64_t SessionQueue::RemoveExpired(std::uint64_t cutoff_ms, std::size_t in_flight_max) {
@@ -178,11 +177,11 @@ void SessionQueue::Uncount(const QueuedMessage& message) {
 
 bool SessionQueue::DropOldest(std::size_t in_flight_max, TenantCounts::Slot payer,
                               session::MessageRef& dropped) {
-  std::size_t left = payer == 0 ? SIZE_MAX : tenancy::kOwnOldestSearchMax;
+  std::size_t left = tenancy::kOwnOldestSearchMax;
   for (auto at = messages_.At(in_flight_max); at && left > 0; ++at) {
     if (!Waits(*at)) continue;
     --left;
-    if (payer != 0 && at->payer != payer) continue;
+    if (at->payer != payer) continue;
     dropped = at->message;
     return Finish(at->sequence);
   }

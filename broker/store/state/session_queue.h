@@ -55,16 +55,12 @@ class SessionQueue {
   // Removes the waiting messages behind the first `in_flight_max` that expire at or before
   // `cutoff_ms`, and returns how many. Scans the queue only if there may be any.
   std::uint64_t RemoveExpired(std::uint64_t cutoff_ms, std::size_t in_flight_max);
-  // Whether a message of this cost would meet the limits.
-  [[nodiscard]] bool IsFull(const QueueLimits& limits, std::uint64_t cost) const {
-    return waiting_ >= limits.messages || (waiting_ > 0 && waiting_bytes_ + cost > limits.bytes);
-  }
-  // The same, but in a global session by the share of the topic's tenant.
+  // Whether a message of this topic and cost would meet the limits.
   [[nodiscard]] bool IsFullFor(std::string_view topic, const QueueLimits& limits,
                                std::uint64_t cost) const {
-    const std::string_view payer = tenancy::SplitTopic(topic).tenant;
-    if (tenant_ != 0 || payer.empty()) return IsFull(limits, cost);
-    return FindRoom(young_.tenants.Find(payer), limits, cost) != tenancy::QueueRoom::kFree;
+    const std::string_view tenant = tenant_ != 0 ? "" : tenancy::SplitTopic(topic).tenant;
+    const TenantCounts::Slot payer = young_.tenants.Find(tenant);
+    return (payer != 0 || tenant.empty()) && IsFull(limits, cost, payer);
   }
   void CountDropped(std::uint64_t messages) { dropped_ += messages; }
   // Each false when there is no such message (any more).
@@ -133,11 +129,11 @@ class SessionQueue {
   // Its message is let go, or never was; `given` ones leave a row.
   void Forget(QueuedMessage& message);
   void Uncount(const QueuedMessage& message);
-  // Of that payer, unless it is 0.
   bool DropOldest(std::size_t in_flight_max, TenantCounts::Slot payer,
                   session::MessageRef& dropped);
-  [[nodiscard]] tenancy::QueueRoom FindRoom(TenantCounts::Slot payer, const QueueLimits& limits,
-                                            std::uint64_t cost) const;
+  // Each payer has the limits to itself; see tenancy::kOwnOldestSearchMax.
+  [[nodiscard]] bool IsFull(const QueueLimits& limits, std::uint64_t cost,
+                            TenantCounts::Slot payer) const;
   void Charge(const QueuedMessage& message, const tenancy::Amount& change) {
     if (message.payer != 0) [[unlikely]]
       return young_.tenants.AddCopies(*this, message.payer, change);

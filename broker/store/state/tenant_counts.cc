@@ -44,9 +44,11 @@ void TenantCounts::AddText(std::string_view client_id, std::uint64_t change) {
 void TenantCounts::AddCopies(const SessionQueue& queue, Slot slot, const tenancy::Amount& change) {
   AddBytes(slot, change.bytes);
   Edit(slot).usage.global_bytes += change.bytes;
-  const auto copies = copies_.try_emplace({&queue, slot}).first;
-  copies->second = copies->second + change;
-  if (copies->second.messages == 0) copies_.erase(copies);
+  for (const Slot each : {slot, Slot{0}}) {
+    const auto copies = copies_.try_emplace({&queue, each}).first;
+    copies->second = copies->second + change;
+    if (copies->second.messages == 0) copies_.erase(copies);
+  }
 }
 
 tenancy::Amount TenantCounts::GetCopies(const SessionQueue& queue, Slot slot) const {

@@ -36,6 +36,7 @@ class TenantCounts {
   void AddText(std::string_view client_id, std::uint64_t change);
   // The tenant's messages in the queue of a global session.
   void AddCopies(const SessionQueue& queue, Slot slot, const tenancy::Amount& change);
+  // Slot 0: those of all tenants.
   [[nodiscard]] tenancy::Amount GetCopies(const SessionQueue& queue, Slot slot) const;
   [[nodiscard]] bool has_copies() const { return !copies_.empty(); }
   [[nodiscard]] Slot Find(std::string_view tenant) const {

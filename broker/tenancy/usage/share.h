@@ -41,28 +41,10 @@ struct Amount {
   bool operator==(const Amount&) const = default;
 };
 
-// With drop_oldest, a tenant over its share replaces its own oldest message among so many.
+// A drop in a session's queue loses an acknowledged message, so that is not divided by shares. In a
+// global session, each tenant has the queue's limits to itself, and so have the global topics. With
+// drop_oldest, a message replaces the oldest of its own kind if that is among so many.
 inline constexpr std::size_t kOwnOldestSearchMax = 256;
-
-enum class QueueRoom : std::uint8_t { kFree, kOverShare, kFull };
-
-// For a tenant's next message of `bytes` in the queue of a global session. A drop there loses an
-// acknowledged message. So for a tenant that has at most a sixteenth, the queue has twice its
-// limits, however many large tenants came first.
-[[nodiscard]] inline QueueRoom FindQueueRoom(const Amount& own, const Amount& total,
-                                             const Amount& limit, std::uint64_t bytes) {
-  if (total.messages == 0) return QueueRoom::kFree;
-  if (own.messages <= limit.messages / 16 && own.bytes <= limit.bytes / 16) {
-    const bool fits =
-        total.messages / 2 < limit.messages && (total.bytes + bytes) / 2 <= limit.bytes;
-    return fits ? QueueRoom::kFree : QueueRoom::kFull;
-  }
-  const auto exceeds = [&](std::uint64_t Amount::*part, std::uint64_t more) {
-    return ExceedsShare(std::min(own.*part, total.*part) + more, total.*part + more, limit.*part);
-  };
-  return exceeds(&Amount::messages, 1) || exceeds(&Amount::bytes, bytes) ? QueueRoom::kOverShare
-                                                                         : QueueRoom::kFree;
-}
 
 // What each tenant holds of one resource, counted by qualified topics.
 class Holdings {
@@ -76,10 +58,12 @@ class Holdings {
     return found == amounts_.end() ? Amount() : found->second;
   }
   [[nodiscard]] const auto& all() const { return amounts_; }
+  [[nodiscard]] const Amount& total() const { return total_; }
 
  private:
   [[gnu::noinline]] void AddToTenant(std::string_view tenant, const Amount& change) {
     if (tenant.empty() || change == Amount()) return;
+    total_ = total_ + change;
     auto found = amounts_.find(tenant);
     if (found == amounts_.end()) found = amounts_.emplace(tenant, Amount()).first;
     found->second = found->second + change;
@@ -87,6 +71,7 @@ class Holdings {
   }
 
   std::map<std::string, Amount, std::less<>> amounts_;
+  Amount total_;
 };
 
 // What a client ID, will or filter counts. The quotas on their numbers bound the short ones.

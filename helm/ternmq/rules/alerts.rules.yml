@@ -100,7 +100,7 @@ groups:
         # Some fleets intend these losses, so they have an alert of their own that can be changed or disabled.
         expr: |
           instance_reason:ternmq_messages_discarded:increase15m > 0
-            or instance_reason:ternmq_messages_dropped:increase15m{reason=~"expired|hook_dropped|hook_refused|stream_full|tenant_full"} > 0
+            or instance_reason:ternmq_messages_dropped:increase15m{reason=~"control_character|expired|hook_dropped|hook_refused|stream_full|tenant_full"} > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is discarding messages: {{ $labels.reason }}"
