@@ -36,6 +36,9 @@ class JobWindow {
     } else if ((may_starve && held_ms * adaptive_ <= short_ms * depth) ||
                (adaptive_ < kInitial && adaptive_ <= depth)) {
       adaptive_ = std::min<std::uint32_t>(adaptive_ + 1, UINT16_MAX);
+    } else if (!is_parallel_ && adaptive_ > kInitial &&
+               wait_ms * adaptive_ > std::max(kNeedlessWaitMs, *fastest_ms_) * depth) {
+      --adaptive_;  // Otherwise each lucky sample would raise it for good.
     }
   }
   // The member has acknowledged a job out of order.
@@ -55,6 +58,7 @@ class JobWindow {
  private:
   static constexpr std::uint32_t kInitial = 8;
   static constexpr std::uint64_t kUsefulWaitMs = 10;
+  static constexpr std::uint64_t kNeedlessWaitMs = 12;
   // PINGRESP waits behind the jobs, and MQTT.js gives up on it after 30 s.
   static constexpr std::uint64_t kWaitMsMax = 7500;
 

@@ -242,6 +242,15 @@ TEST(JobWindow, GrowsOnlyAsFarAsKeepsASequentialWorkerBusy) {
   EXPECT_GT(settle(1, 100), 100U);
 }
 
+TEST(JobWindow, ShrinksAgainWhenJobsWaitNeedlessly) {
+  JobWindow window;
+  window.Configure({});
+  for (int i = 0; i < 24; ++i) window.RecordAck(0, window.limit());
+  EXPECT_EQ(window.limit(), 32U);
+  for (int i = 0; i < 24; ++i) window.RecordAck(std::uint64_t{2} * window.limit(), window.limit());
+  EXPECT_EQ(window.limit(), 8U);
+}
+
 TEST_F(QueueMember, AParallelOneGoesOnBesideAJobThatHangs) {
   queue().ack_timeout_ms = 500;
   Define();
