@@ -27,11 +27,12 @@ bool Outbound::CanQueueQos0(std::string_view topic) const noexcept {
   const TenantMeter* const meter = mount_ == nullptr ? nullptr : mount_->quotas().meter;
   if (meter != nullptr && bytes >= meter->GetFreeBytes() / 4) return false;
   const config::Mqtt& settings = sessions_.settings();
-  const tenancy::Amount own = CountQueued(FindPayer(topic), /*is_live_qos0=*/true);
+  const std::string_view payer = FindPayer(topic);
+  const tenancy::Amount own = CountQueued(payer, /*is_live_qos0=*/true);
   return own.messages < settings.max_queued_messages &&
          own.bytes <
              std::min<std::uint64_t>(settings.max_queued_bytes, settings.max_output_bytes) &&
-         bytes < INT32_MAX && sessions_.HasMemoryForBursts();
+         bytes < INT32_MAX && sessions_.HasMemoryForBursts(payer.empty() ? 0 : own.bytes);
 }
 
 // A bridge passes its packet identifiers on to the remote broker, and reconnects instead.

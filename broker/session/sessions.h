@@ -293,8 +293,9 @@ class Sessions final : public net::HandlerFactory,
   }
   // Of the node; UINT64_MAX: none.
   [[nodiscard]] std::uint64_t GetMemoryBudget() const noexcept;
-  // Whether more QoS 0 messages may wait for slow subscribers.
-  [[nodiscard]] bool HasMemoryForBursts() const noexcept;
+  // Whether more QoS 0 messages may wait for a slow subscriber. If it is global, it has
+  // `tenant_bytes` of the next message's tenant, which must stay within its share.
+  [[nodiscard]] bool HasMemoryForBursts(std::uint64_t tenant_bytes) const noexcept;
   // What the clients of all tenants may hold on this reactor, and what they do; see TenantMemory.
   [[nodiscard]] std::uint64_t GetTenantMemoryLimit() const noexcept;
   [[nodiscard]] std::uint64_t& tenant_memory_bytes() noexcept { return tenant_memory_bytes_; }

@@ -27,10 +27,11 @@ std::uint64_t Sessions::GetMemoryBudget() const noexcept {
   return bytes <= 0 ? UINT64_MAX : static_cast<std::uint64_t>(bytes);
 }
 
-bool Sessions::HasMemoryForBursts() const noexcept {
+bool Sessions::HasMemoryForBursts(std::uint64_t tenant_bytes) const noexcept {
   const auto queued_bytes = static_cast<std::uint64_t>(counters().queued_bytes.Value());
-  return !pressed_ && !page_budget_.is_memory_short() &&
-         queued_bytes * environment_.reactors < GetMemoryBudget() / 8;
+  const std::uint64_t limit = GetMemoryBudget() / 8 / environment_.reactors;
+  return !pressed_ && !page_budget_.is_memory_short() && queued_bytes < limit &&
+         !tenancy::ExceedsShare(tenant_bytes, queued_bytes, limit);
 }
 
 std::uint64_t Sessions::GetTenantMemoryLimit() const noexcept {

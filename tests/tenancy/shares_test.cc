@@ -297,7 +297,9 @@ TEST_F(TenantShares, EachTenantHasTheLimitsOfAGlobalSessionToItself) {
 
 TEST_F(TenantShares, EachTenantHasTheLimitsOfQos0ToItself) {
   options_.settings.max_queued_messages = 40;
-  for (const bool is_durable : {false, true}) {
+  // With a small budget, the memory for bursts runs out before the queue's limits.
+  for (const auto& [is_durable, budget] : {std::pair{false, 0}, {true, 0}, {false, 8'000'000}}) {
+    pressure_.budget_bytes.Set(budget);
     Start();
     Peer& backend = Join("", "backend", {}, is_durable);
     backend.Subscribe("$tenant/+/t/#", QoS::k0);
