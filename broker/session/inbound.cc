@@ -71,6 +71,17 @@ std::optional<Refusal> Inbound::OnPublish(const mqtt::Publish& publish,
   traffic_.Add(publish.payload.size());
   std::string_view topic;
   if (const auto refusal = Check(publish, topic)) return refusal;
+  if (sessions().settings().reject_control_characters &&
+      mqtt::HasControlCharacter(topic, publish.properties)) {
+    if (postponed_close() != nullptr) return std::nullopt;
+    if (open_publishes() == 0)
+      return Refusal{Reason::kMalformedPacket, mqtt::kControlCharacterRule};
+    // Earlier publishes are completed first, or the client would repeat them after each reconnect.
+    kept().postponed_close = std::make_unique<PostponedClose>(PostponedClose{
+        {Reason::kMalformedPacket, DropReason::kControlCharacter, mqtt::kControlCharacterRule},
+        sessions().now_ms()});
+    return std::nullopt;
+  }
   if (owner().mount() != nullptr) topic = owner().QualifyTopic(topic);
   if (sessions().tracer().on()) [[unlikely]]
     Trace(TraceStep::kReceived, publish, topic);
@@ -160,6 +171,8 @@ Inbound::Rejection Inbound::ExplainDenial(std::string_view topic, const auth::Su
 
 std::optional<Refusal> Inbound::Reject(const mqtt::Publish& publish, std::string_view topic,
                                        const Rejection& rejection) {
+  // It follows a malformed publish, and stays unanswered until the postponed close.
+  if (rejection.drop == DropReason::kControlCharacter) return std::nullopt;
   // A global client would repeat the message after each reconnect, and serve no other tenant (G13).
   const auto concerns_one_tenant = [&] {
     return (rejection.drop == DropReason::kTenantFull ||
@@ -253,10 +266,6 @@ std::optional<Refusal> Inbound::Check(const mqtt::Publish& publish, std::string_
   if (topic.size() >= settings.max_topic_levels &&
       auth::CountLocalLevels(sessions().gate().accounts(), topic) > settings.max_topic_levels) {
     return Refusal{Reason::kTopicNameInvalid, "the topic name has too many levels"};
-  }
-  if (settings.reject_control_characters &&
-      mqtt::HasControlCharacter(publish.topic, publish.properties)) {
-    return Refusal{Reason::kMalformedPacket, mqtt::kControlCharacterRule};
   }
   const bool counts = version_ == mqtt::Version::k5 && publish.qos != QoS::k0;
   if (counts && open_publishes() >= settings.receive_maximum && !HasReceived(publish.packet_id) &&

@@ -25,7 +25,7 @@ std::string_view DescribeSubscriberDrop(DropReason reason, std::string_view clie
       return "QoS 0 messages dropped: the client reads too slowly; use QoS 1, or raise "
              "mqtt.max_queued_messages and mqtt.max_output_bytes";
     case DropReason::kControlCharacter:
-      return "messages dropped: mqtt.reject_control_characters forbids their stored topics";
+      return "messages dropped: mqtt.reject_control_characters forbids a character in them";
     case DropReason::kUnacknowledged:
       return "messages dropped: the client acknowledges later ones, but not these; check whether "
              "they exceed its buffer";

@@ -40,8 +40,11 @@ Refusal WrongAck() {
 }
 
 // A stored message may be older than the setting.
-bool HasForbiddenTopic(const mqtt::MessageView& message, const Sessions& sessions) {
-  return sessions.settings().reject_control_characters && mqtt::HasControlCharacter(message.topic);
+bool HasForbiddenCharacter(const mqtt::MessageView& message, const Sessions& sessions) {
+  if (!sessions.settings().reject_control_characters) return false;
+  if (message.properties.empty()) return mqtt::HasControlCharacter(message.topic);
+  const auto properties = mqtt::DecodeForwarded(message.properties);
+  return properties && mqtt::HasControlCharacter(message.topic, *properties);
 }
 
 }  // namespace
@@ -125,7 +128,7 @@ void Outbound::Deliver(Publication& publication, const Grant& grant) {
     Drop(DropReason::kTooLarge, publication.message(), publisher);
     return;
   }
-  if (grant.patient && HasForbiddenTopic(publication.message(), sessions_)) {
+  if (grant.patient && HasForbiddenCharacter(publication.message(), sessions_)) {
     return Drop(DropReason::kControlCharacter, publication.message(), publisher);
   }
   if (grant.held) return Enqueue(publication, grant);
@@ -153,7 +156,7 @@ void Outbound::Resume(const Delivery& delivery) {
     drop = DropReason::kNotAuthorized;
   } else if (!Fits(publication, delivery.qos, delivery.subscription_identifiers)) {
     drop = DropReason::kTooLarge;
-  } else if (HasForbiddenTopic(view, sessions_)) {
+  } else if (HasForbiddenCharacter(view, sessions_)) {
     drop = DropReason::kControlCharacter;
   }
   if (drop) {

@@ -49,6 +49,25 @@ TEST(ControlCharacters, ReachSubscribersUnlessTheyAreRejected) {
   }
 }
 
+TEST(ControlCharacters, EarlierPublishesAreAcknowledgedBeforeTheConnectionCloses) {
+  for (const mqtt::Version version : {mqtt::Version::k311, mqtt::Version::k5}) {
+    config::Mqtt settings;
+    settings.reject_control_characters = true;
+    Rig rig({.settings = settings});
+    Peer& subscriber = rig.Connect("s", mqtt::Version::k5, true, 100);
+    subscriber.Subscribe("#", mqtt::QoS::k1);
+    Peer& device = rig.Connect("device", version);
+    rig.HoldStore();
+    for (const char* topic : {"before", "a\tb", "after"}) device.Publish(topic, "x", mqtt::QoS::k1);
+    rig.ReleaseStore();
+    EXPECT_TRUE(device.TakeAck());
+    EXPECT_FALSE(device.NextType());
+    rig.Pass(std::chrono::seconds(2));
+    EXPECT_TRUE(device.closed());
+    EXPECT_EQ(subscriber.TakePublishes().size(), 1U);
+  }
+}
+
 TEST(Qos0Burst, WaitsWithinTheQueueLimitsHoweverSlowTheSubscriberIs) {
   for (const std::uint32_t expiry_s : {0U, 100U}) {
     config::Mqtt settings;

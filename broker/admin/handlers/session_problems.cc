@@ -7,23 +7,23 @@
 namespace tern::admin {
 
 ternmq::admin::v1::NodeFindings FindSessionProblems(const replica::StoreView& shards) {
-  constexpr int kListedMax = 10;
   constexpr std::size_t kTopicBytesMax = 256;
   ternmq::admin::v1::NodeFindings findings;
+  std::string topic;
   for (const replica::ShardView& shard : shards.own()) {
-    const std::string topic(mqtt::TruncateUtf8(shard.FindJammingTopic(), kTopicBytesMax));
-    if (!topic.empty() && findings.items_size() < kListedMax) {
-      *findings.add_items() = MakeProblem(
-          problem::kRetainedControlCharacter, topic,
-          "the retained topic " + topic + " has a character at which libmosquitto disconnects");
-    }
+    if (topic.empty()) topic = mqtt::TruncateUtf8(shard.FindJammingTopic(), kTopicBytesMax);
     for (const replica::StuckSession& stuck : shard.ListStuckSessions()) {
-      if (findings.items_size() == kListedMax) return findings;
       *findings.add_items() =
           MakeProblem(problem::kSessionStuck, stuck.client_id,
                       "the client keeps disconnecting without acknowledging the same message" +
                           (stuck.topic.empty() ? "" : ", on topic " + stuck.topic));
     }
+  }
+  if (!topic.empty()) {
+    *findings.add_items() =
+        MakeProblem(problem::kRetainedControlCharacter, topic,
+                    "the retained topic " + topic +
+                        " has a character at which libmosquitto disconnects; there may be more");
   }
   return findings;
 }
