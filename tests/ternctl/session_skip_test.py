@@ -51,7 +51,7 @@ class StuckSession(unittest.TestCase):
             device.publish("home/\t", b"x", 0, retain=True)
             for topic in ("home/\t1", "home/\t2", "home/good"):
                 device.publish_acked(topic, b"x", retain=topic == "home/good")
-        wait_for(lambda: "retained_control_character" in str(ask(broker, "GET", "/problems")[1]["problems"]), "a problem", 60, 0.2)
+        wait_for(lambda: "retained_control_character" in str(ask(broker, "GET", "/problems")[1]), "the problem", 60, 0.2)
 
         broker.stop()
         broker.settings["mqtt.reject_control_characters"] = True
