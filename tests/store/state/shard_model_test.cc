@@ -85,10 +85,15 @@ class Comparison {
       const auto connection = rig_.Claim(client.id, {.expiry_s = kExpiry, .window = 60'000});
       ASSERT_EQ(rig_.session_present(connection), record != nullptr && record->durable);
       std::vector<std::string> sent;
-      for (const Delivered& delivered : rig_.TakeDeliveries(connection)) {
-        sent.push_back(delivered.release ? "release" : delivered.payload);
-        if (!delivered.release) {
-          ASSERT_EQ(delivered.duplicate, delivered.sequence <= record->queue.sent_up_to());
+      // A session that seems stuck gets one message at a time.
+      for (auto some = rig_.TakeDeliveries(connection); !some.empty();
+           some = rig_.TakeDeliveries(connection)) {
+        for (const Delivered& delivered : some) {
+          sent.push_back(delivered.release ? "release" : delivered.payload);
+          if (!delivered.release) {
+            ASSERT_EQ(delivered.duplicate, delivered.sequence <= record->queue.sent_up_to());
+          }
+          rig_.store().Finished(connection, delivered.sequence);
         }
       }
       ASSERT_EQ(owed, sent) << client.id;
