@@ -88,6 +88,8 @@ class Filters(harness.Case):
         blind.subscribe("#", "+/x", "+/#", self.topic("end"))
         self.assertEqual(seeing.subscribe((f"{first}/#", 0), (f"{first}/+", 0)), [0, 0])
         taken = self.connect(5).publish(f"{first}/probe/x", "x", 1).reason < 0x80
+        if taken:  # MQTT gives the messages of two publishers no order.
+            seeing.message(topic=f"{first}/probe/x")
         publisher.publish(f"{first}/x", "x")
         publisher.publish(self.topic("end"), "x")
         seen = []
@@ -95,7 +97,6 @@ class Filters(harness.Case):
             seen.append(blind.message().topic)
         self.assertFalse([topic for topic in seen if topic.startswith("$")])
         if taken:
-            seeing.message(topic=f"{first}/probe/x")
             seeing.message(topic=f"{first}/x")
 
     @shows(v3="4.7.3-1", v5="4.7.3-1")
