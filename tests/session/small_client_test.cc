@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <vector>
@@ -68,6 +69,22 @@ TEST(ControlCharacters, EarlierPublishesAreAcknowledgedBeforeTheConnectionCloses
   }
 }
 
+TEST(ControlCharacters, AnEarlierQos2PublishIsCompletedBeforeTheConnectionCloses) {
+  config::Mqtt settings;
+  settings.reject_control_characters = true;
+  Rig rig({.settings = settings});
+  Peer& device = rig.Connect("device", mqtt::Version::k311);
+  device.Publish("before", "x", mqtt::QoS::k2);
+  const std::optional<mqtt::Ack> received = device.TakeAck();
+  ASSERT_TRUE(received);
+  device.Publish("a\tb", "x", mqtt::QoS::k2);
+  ASSERT_FALSE(device.closed());
+  device.Ack(mqtt::PacketType::kPubrel, received->packet_id);
+  EXPECT_TRUE(device.TakeAck());
+  rig.Pass(std::chrono::seconds(2));
+  EXPECT_TRUE(device.closed());
+}
+
 TEST(Qos0Burst, WaitsWithinTheQueueLimitsHoweverSlowTheSubscriberIs) {
   for (const std::uint32_t expiry_s : {0U, 100U}) {
     config::Mqtt settings;
@@ -125,6 +142,31 @@ TEST(OldWill, DelaysConnackUntilEveryShardHasIt_G6) {
   const std::vector<Received> got = subscriber.TakePublishes();
   ASSERT_EQ(got.size(), 2U);
   EXPECT_EQ(got.back().payload, "online");
+}
+
+TEST(RecentWrites, OlderLiveValuesPrecedeTheRetainedOneOnASingleNode_G7) {
+  for (const std::uint32_t expiry_s : {0U, 100U}) {
+    Rig rig({.settings = {}, .reactors = 2});
+    Peer& subscriber = rig.Connect("s", mqtt::Version::k5, true, expiry_s);
+    Peer& device = rig.Connect("device", mqtt::Version::k5, true, 0, 1);
+    device.Publish("t", "1", mqtt::QoS::k1, true);
+    // The store reads the floor, takes two writes, and gets to the replay before their live copies.
+    rig.HoldStore();
+    subscriber.Subscribe("t", mqtt::QoS::k1);
+    rig.Hold(0);
+    rig.ReleaseStore();
+    rig.HoldStore();
+    for (const char* value : {"2", "3"}) device.Publish("t", value, mqtt::QoS::k1, true);
+    rig.Hold(1);
+    rig.ReleaseStore();
+    rig.GoOn();
+    rig.Pass(std::chrono::seconds(1));
+    EXPECT_EQ(subscriber.TakeSuback().size(), 1U);
+    const std::vector<Received> got = subscriber.TakePublishes();
+    ASSERT_FALSE(got.empty());
+    EXPECT_TRUE(std::ranges::is_sorted(got, {}, &Received::payload)) << expiry_s;
+    EXPECT_EQ(got.back().payload, "3");
+  }
 }
 
 TEST(RecentWrites, AValueWaitsOnlyForAnOlderOneThatNoFloorCovers_G7) {

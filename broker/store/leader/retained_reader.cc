@@ -36,7 +36,7 @@ void RetainedReader::SendPage(const request::ScanRetained& request) {
   // The page may go to another node, in one frame.
   RetainedView::Page page =
       context_.retained.ScanBounded(request.filter, request.cursor, request.count, context_.now_ms);
-  NoteReader();
+  context_.recent_writes.NoteReader(context_.now_ms);
   const std::int64_t due_ms = context_.recent_writes.GetSettledMs(page.messages);
   Event response{request.connection,
                  event::RetainedPage{request.scan, std::move(page.messages), std::move(page.next)}};
@@ -44,13 +44,8 @@ void RetainedReader::SendPage(const request::ScanRetained& request) {
   delayed_pages_.emplace(due_ms, std::move(response));
 }
 
-// A single node does not wait: its live copies cross no network.
-void RetainedReader::NoteReader() {
-  if (!context_.node.nodes.is_standalone()) context_.recent_writes.NoteReader(context_.now_ms);
-}
-
 void RetainedReader::SendFloor(const session::Ticket& ticket) {
-  NoteReader();
+  context_.recent_writes.NoteReader(context_.now_ms);
   session::RetainedFloor floor;
   const std::uint64_t sequence = context_.state->retained_sequence().last();
   if (const auto version = context_.retained_clock.ReadFloor(sequence, context_.now_ms)) {

@@ -36,7 +36,6 @@ class RetainedReader {
   template <typename Argument>
   void RunConfirmed(void (RetainedReader::*read)(const Argument&), const Argument& argument);
   void SendPage(const request::ScanRetained& request);
-  void NoteReader();
   void SendFloor(const session::Ticket& ticket);
   void SendVersions(const std::vector<RetainedWriter::Answer>& answers);
 
