@@ -397,7 +397,7 @@ constexpr Setting<Tenant> kTenantSettings[] = {
   {"publish_bytes_rate", [](Tenant& t) -> Field { return &t.quotas.publish_bytes_rate; }, kBytes, kQuotaByteRateRange, kRunning,
    "Bytes of PUBLISH packets per second before backpressure applies, for the whole cluster. 0: unlimited."},
   {"max_stored_bytes", [](Tenant& t) -> Field { return &t.quotas.max_stored_bytes; }, kBytes, kQuotaSizeRange, kRunning,
-   "Maximum total of session queues, retained messages and the size limits of streams, for the whole cluster. 0: unlimited."},
+   "Maximum for the whole cluster of what the broker holds for the tenant: queued messages, also in clean sessions and global queues, retained messages, and the size limits of its streams. 0: unlimited."},
 };
 // clang-format on
 

@@ -32,7 +32,7 @@ enum class DropReason : std::uint8_t {
   kStreamFull,        // refused, or not kept, by a stream with `full: refuse`
   kTenantFull,        // refused, or not queued: its tenant has reached max_stored_bytes
   kUnacknowledged,    // sent, but the subscriber acknowledges only later ones
-  kControlCharacter,  // stored before mqtt.reject_control_characters was set
+  kControlCharacter,  // see mqtt.reject_control_characters
 };
 inline constexpr std::size_t kDropReasons = 20;
 [[nodiscard]] std::string_view ToString(DropReason reason) noexcept;

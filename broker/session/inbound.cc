@@ -73,14 +73,7 @@ std::optional<Refusal> Inbound::OnPublish(const mqtt::Publish& publish,
   if (const auto refusal = Check(publish, topic)) return refusal;
   if (sessions().settings().reject_control_characters &&
       mqtt::HasControlCharacter(topic, publish.properties)) {
-    if (postponed_close() != nullptr) return std::nullopt;
-    if (open_publishes() == 0)
-      return Refusal{Reason::kMalformedPacket, mqtt::kControlCharacterRule};
-    // Earlier publishes are completed first, or the client would repeat them after each reconnect.
-    kept().postponed_close = std::make_unique<PostponedClose>(PostponedClose{
-        {Reason::kMalformedPacket, DropReason::kControlCharacter, mqtt::kControlCharacterRule},
-        sessions().now_ms()});
-    return std::nullopt;
+    return RejectControlCharacter(publish, topic);
   }
   if (owner().mount() != nullptr) topic = owner().QualifyTopic(topic);
   if (sessions().tracer().on()) [[unlikely]]
@@ -104,6 +97,20 @@ std::optional<Refusal> Inbound::OnPublish(const mqtt::Publish& publish,
     Accept(publish, MakeMessage(publish, topic), subject);
   }
   LimitReading();
+  return std::nullopt;
+}
+
+std::optional<Refusal> Inbound::RejectControlCharacter(const mqtt::Publish& publish,
+                                                       std::string_view topic) {
+  if (owner().mount() != nullptr) topic = owner().QualifyTopic(topic);
+  Drop(DropReason::kControlCharacter, publish, topic);
+  sessions().limit_log().RecordControlCharacter(owner().client_id(), topic, sessions().now_ms());
+  if (postponed_close() != nullptr) return std::nullopt;
+  if (open_publishes() == 0) return Refusal{Reason::kMalformedPacket, mqtt::kControlCharacterRule};
+  // Earlier publishes are completed first, or the client would repeat them after each reconnect.
+  kept().postponed_close = std::make_unique<PostponedClose>(PostponedClose{
+      {Reason::kMalformedPacket, DropReason::kControlCharacter, mqtt::kControlCharacterRule},
+      sessions().now_ms()});
   return std::nullopt;
 }
 

@@ -162,6 +162,8 @@ class Inbound {
   [[nodiscard]] Rejection ExplainDenial(std::string_view topic, const auth::Subject& subject);
   [[nodiscard]] std::optional<Refusal> Reject(const mqtt::Publish& publish, std::string_view topic,
                                               const Rejection& rejection);
+  [[nodiscard]] std::optional<Refusal> RejectControlCharacter(const mqtt::Publish& publish,
+                                                              std::string_view topic);
   [[nodiscard]] bool IsQos2Repeat(const mqtt::Publish& publish) const;
   void AnswerQos2Repeat(mqtt::PacketId packet_id);
   void ReceiveDurableQos2(mqtt::PacketId packet_id, const mqtt::MessageView& message,

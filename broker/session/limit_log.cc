@@ -24,8 +24,6 @@ std::string_view DescribeSubscriberDrop(DropReason reason, std::string_view clie
     case DropReason::kSlowSubscriber:
       return "QoS 0 messages dropped: the client reads too slowly; use QoS 1, or raise "
              "mqtt.max_queued_messages and mqtt.max_output_bytes";
-    case DropReason::kControlCharacter:
-      return "messages dropped: mqtt.reject_control_characters forbids a character in them";
     case DropReason::kUnacknowledged:
       return "messages dropped: the client acknowledges later ones, but not these; check whether "
              "they exceed its buffer";
@@ -94,6 +92,14 @@ void LimitLog::RecordDrop(std::unique_ptr<SubscriberDrops>& drops, DropReason re
                    {"reason", ToString(reason)},
                    {"dropped", TakeUnloggedDrops(of_reason, now_ms)},
                    {"suppressed", admitted->suppressed}});
+}
+
+void LimitLog::RecordControlCharacter(std::string_view client_id, std::string_view topic,
+                                      std::uint64_t now_ms) {
+  const auto admitted = other_lines_.Admit(std::chrono::milliseconds(now_ms));
+  if (!admitted) return;
+  log::Warn("message dropped: mqtt.reject_control_characters forbids a character in it",
+            {{"client", client_id}, {"topic", topic}, {"suppressed", admitted->suppressed}});
 }
 
 void LimitLog::RecordRefusedSubscription(std::string_view client_id, std::uint64_t now_ms) {

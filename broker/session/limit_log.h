@@ -39,6 +39,8 @@ class LimitLog {
   // the subscriber.
   void RecordDrop(std::unique_ptr<SubscriberDrops>& drops, DropReason reason, std::uint64_t count,
                   std::string_view client_id, std::uint64_t now_ms);
+  void RecordControlCharacter(std::string_view client_id, std::string_view topic,
+                              std::uint64_t now_ms);
   void RecordRefusedSubscription(std::string_view client_id, std::uint64_t now_ms);
   void RecordRefusedStream(const auth::Names& names, std::string_view filter, std::string_view why,
                            std::uint64_t now_ms);

@@ -475,8 +475,12 @@ void Outbound::Drop(DropReason reason, const mqtt::MessageView& message, std::ui
   sessions_.counters().Drop(reason);
   sessions_.RecordDrop(connection_.handle(), Direction::kToClient, reason, message.topic);
   if (const Client* client = sessions_.Find(connection_.handle())) {
-    sessions_.limit_log().RecordDrop(state().drops, reason, 1, client->client_id(),
-                                     sessions_.now_ms());
+    LimitLog& lines = sessions_.limit_log();
+    if (reason == DropReason::kControlCharacter) {
+      lines.RecordControlCharacter(client->client_id(), message.topic, sessions_.now_ms());
+    } else {
+      lines.RecordDrop(state().drops, reason, 1, client->client_id(), sessions_.now_ms());
+    }
   }
   if (!sessions_.tracer().on()) [[likely]]
     return;

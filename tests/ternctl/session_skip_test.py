@@ -35,12 +35,23 @@ class StuckSession(unittest.TestCase):
             client.expect_publish(topic="home/poison")
             client = connect()
         wait_for(lambda: "home/poison" in ternctl("health"), "the problem", 60, 0.2)
+        self.assertIn("same message, on topic home/poison", ternctl("explain", "--client", "logger"))
+        self.assertIn("session is stuck", ternctl("explain", "--topic", "home/x", "--to", "logger"))
         self.assertEqual(ternctl("sessions", "skip", "logger"), "skipped home/poison (QoS 1, 2 bytes)\n")
         self.assertIn("not known to be stuck", ternctl("sessions", "skip", "logger"))
         self.assertIn("skipped home/forced", ternctl("sessions", "skip", "logger", "--force"))
         client = connect()
         client.ack(PUBACK, client.expect_publish(topic="home/next").packet_id)
         wait_for(lambda: "home/poison" not in str(ask(broker, "GET", "/problems")[1]["problems"]), "its end", 60, 0.2)
+        self.assertNotIn("stuck", ternctl("explain", "--client", "logger"))
+
+    def test_a_rejected_publish_is_counted_logged_and_listed(self):
+        broker = self.enterContext(BrokerProcess(settings={"mqtt.reject_control_characters": True}))
+        with RawClient(broker.port, 4, "device") as device:
+            device.publish("home/\tkitchen", b"x", 0)
+            self.assertIn("kitchen", broker.await_lines("forbids a character in it")[0])
+        self.assertEqual(broker.metric("ternmq_messages_dropped_total", reason="control_character"), 1)
+        wait_for(lambda: "control_character" in str(ask(broker, "GET", "/problems")[1]), "the problem", 60, 0.2)
 
     def test_a_retained_tab_is_listed_and_the_setting_drops_stored_ones(self):
         broker = self.enterContext(BrokerProcess(settings={"auth.allow_anonymous": True}))

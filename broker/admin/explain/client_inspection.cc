@@ -18,6 +18,7 @@
 #include "broker/session/client.h"
 #include "broker/session/client_history.h"
 #include "broker/session/stream_access.h"
+#include "broker/store/leader/stuck_sessions.h"
 #include "broker/store/state/will_owner.h"
 
 namespace tern::admin {
@@ -131,6 +132,11 @@ StoreInspection InspectSession(NodeCalls& node, const v1::InspectClientRequest& 
       shard.leads() ? shard.FindSession(request.client_id()) : nullptr;
   if (record == nullptr) return found;
   WriteSessionRow(store.view(), *record, *report.mutable_session());
+  for (const replica::StuckSession& stuck : shard.ListStuckSessions()) {
+    if (stuck.session != record->id) continue;
+    report.set_stuck(true);
+    report.set_stuck_topic(stuck.topic);
+  }
   if (record->bridge != nullptr) return found;
   const auto identity = GetSessionIdentity(store.gate(), *record);
   if (identity == nullptr) return found;
@@ -251,7 +257,11 @@ void MergeClientReport(const v1::ClientReport& part, v1::ClientReport& report) {
     *report.mutable_denied_streams() = part.denied_streams();
   }
   if (part.has_connection()) *report.mutable_connection() = part.connection();
-  if (part.has_session()) *report.mutable_session() = part.session();
+  if (part.has_session()) {
+    *report.mutable_session() = part.session();
+    report.set_stuck(part.stuck());
+    report.set_stuck_topic(part.stuck_topic());
+  }
   if (part.has_last_disconnect() &&
       RankConnectionEnd(part.last_disconnect()) > RankConnectionEnd(report.last_disconnect())) {
     *report.mutable_last_disconnect() = part.last_disconnect();

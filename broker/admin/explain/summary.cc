@@ -53,6 +53,14 @@ std::string DescribeNamesakes(const v1::ClientReport& client) {
                         : " A client with this identifier is known " + places + "; ask there.";
 }
 
+// Empty, or a sentence with a leading blank.
+std::string DescribeStuckSession(const v1::ClientReport& client) {
+  if (!client.stuck()) return {};
+  return " Its session is stuck: it keeps disconnecting without acknowledging the same message" +
+         (client.stuck_topic().empty() ? "" : ", on topic " + client.stuck_topic()) +
+         "; 'ternctl sessions skip' discards that message.";
+}
+
 std::string DescribeAbsence(bool is_partial) {
   return is_partial ? "was not found on the nodes that responded."
                     : "is not connected and has no durable session.";
@@ -125,6 +133,7 @@ std::string DescribeSubscriber(const v1::ExplainMessageResponse& response) {
   std::string text = row.outcome() == "sent" ? "It would be sent to " + row.client_id() + qos + "."
                                              : "It would be queued for " + row.client_id() + qos +
                                                    ": " + row.detail() + ".";
+  text += DescribeStuckSession(response.subscriber());
   if (!mqtt::IsShared(row.filters(0))) return text;
   return text + " But its subscription " + row.filters(0) +
          " is shared, so another member may get the message instead.";
@@ -210,6 +219,7 @@ std::string SummarizeClient(const v1::ExplainClientResponse& response) {
   } else {
     text += " " + DescribeAbsence(!response.missing().empty());
   }
+  text += DescribeStuckSession(client);
   const std::string ends = DescribeLastEnds(client);
   if (!client.client_id().starts_with(session::kBridgeSessionPrefix)) {
     text += ends.empty() ? " No disconnect or refusal is on record." : ends;

@@ -196,8 +196,8 @@ void CounterProblems::Check(const NodeFacts& facts, v1::NodeFindings& findings) 
     reasons += (reasons.empty() ? "" : ", ") + reason;
   };
   std::string reasons;
-  for (const char* const reason :
-       {"slow_subscriber", "handoff_full", "quota", "too_large", "unacknowledged"}) {
+  for (const char* const reason : {"slow_subscriber", "handoff_full", "quota", "too_large",
+                                   "unacknowledged", "control_character"}) {
     const auto found = facts.drops.find(reason);
     if (found != facts.drops.end() && has_grown(reason, found->second)) add_reason(reason, reasons);
   }
