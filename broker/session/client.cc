@@ -24,8 +24,10 @@ std::uint64_t KeepAliveMs(const Terms& terms) {
 // A publish that nobody answers ends the connection after this (DESIGN, section 4).
 constexpr std::uint64_t kUnansweredMsMax = 10'000;
 
-// A refused client has this long to get deliveries, and up to kUnansweredMsMax to work on them.
+// A refused client has this long to get deliveries, and kUnansweredMsMax to work on them. Paho
+// acknowledges a batch of them at once, so after that the close waits for the client's next packet.
 constexpr std::uint64_t kPostponedCloseMs = 1000;
+constexpr std::uint64_t kPostponedCloseMsMax = 120'000;
 
 // How often an overdue client is checked again while its reactor reads nothing.
 constexpr std::uint64_t kSuspendedRecheckMs = 500;
@@ -523,7 +525,10 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
   }
   if (const Inbound::PostponedClose* const close = inbound_.postponed_close()) {
     const bool consumes = waiting_since || outbound_.streams() != nullptr;
-    if (now_ms >= close->since_ms + (consumes ? kUnansweredMsMax : kPostponedCloseMs)) {
+    const std::uint64_t due_ms =
+        close->since_ms + (consumes ? kUnansweredMsMax : kPostponedCloseMs);
+    const bool is_working = outbound_.outstanding() > 0 && connection_.last_read_ms() < due_ms;
+    if (now_ms >= (is_working ? close->since_ms + kPostponedCloseMsMax : due_ms)) {
       Close(close->rejection.reason, close->rejection.closes_because, net::CloseCause::kProtocol);
       return true;
     }
