@@ -103,7 +103,7 @@ void LocalSession::Unsubscribe(std::vector<std::string> filters) {
 
 void LocalSession::ScanRetained(std::string_view filter, std::string_view cursor) {
   constexpr std::uint32_t kPageMessages = 1000;
-  sessions_.store().ScanRetained(client_, 0, filter, cursor, kPageMessages);
+  sessions_.store().ScanRetained(client_, 0, filter, cursor, kPageMessages, {});
 }
 
 void LocalSession::PublishRetained(const mqtt::MessageView& message) {

@@ -189,7 +189,7 @@ Reason Client::SubscribeEphemeral(const Subscription& subscription) {
   // Shared subscriptions get no retained messages (section 4.8.2).
   if (wants_retained && !subscription.shared() && sessions_.settings().retain_available) {
     if (replay_ == nullptr) replay_ = std::make_unique<Replay>();
-    replay_->Add(subscription.filter, subscription.options);
+    replay_->Add(subscription.filter, subscription.options, added.slot);
     // An existing subscription is owed every live message (G3), so it gets no new floor.
     if (!added.existed && sessions_.store().NeedsRetainedFloor()) {
       sessions_.fanout().floors().BeginPending({this, added.slot});
@@ -312,7 +312,8 @@ void Client::ContinueReplay() {
   const std::uint32_t number = sessions_.NextScanNumber();
   if (const Replay::Scan* scan = replay_->Ask(number)) {
     sessions_.store().ScanRetained(handle(), number, scan->filter, scan->cursor,
-                                   Replay::kPageMessages);
+                                   Replay::kPageMessages,
+                                   sessions_.fanout().floors().Get({this, scan->slot}));
   }
 }
 

@@ -19,6 +19,15 @@ void FloorTable::Set(const Key& key, const std::shared_ptr<const RetainedFloor>&
   }
 }
 
+const RetainedFloor& FloorTable::Get(const Key& key) const {
+  static const RetainedFloor kNone;
+  for (const Floors* floors : {&current_, &previous_}) {
+    const auto found = floors->find(key);
+    if (found != floors->end()) return *found->second;
+  }
+  return kNone;
+}
+
 void FloorTable::Erase(const Key& key) {
   if (!pending_.empty()) pending_.erase(key);
   if (!current_.empty()) current_.erase(key);
@@ -31,12 +40,7 @@ bool FloorTable::Admit(const Key& key, const RetainedVersion& version) {
     return true;
   }
   if (!pending_.empty() && pending_.contains(key)) return false;
-  if (!IsBelowHighest(version)) return true;
-  for (const Floors* floors : {&current_, &previous_}) {
-    const auto found = floors->find(key);
-    if (found != floors->end()) return !IsCovered(version, *found->second);
-  }
-  return true;
+  return !IsBelowHighest(version) || !IsCovered(version, Get(key));
 }
 
 void FloorTable::Rotate(std::uint64_t now_ms) {

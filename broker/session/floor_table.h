@@ -32,6 +32,8 @@ class FloorTable {
   bool EndPending(const Key& key) { return pending_.erase(key) != 0; }
 
   void Set(const Key& key, const std::shared_ptr<const RetainedFloor>& floor);
+  // Empty if the subscription has none. Valid until the table changes.
+  [[nodiscard]] const RetainedFloor& Get(const Key& key) const;
   void Erase(const Key& key);
   // Call regularly.
   void Expire(std::uint64_t now_ms) {

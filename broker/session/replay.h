@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/routing/destination.h"
 #include "broker/session/replay_limits.h"
 #include "broker/session/subscription.h"
 
@@ -29,10 +30,11 @@ class Replay {
     std::string filter;
     SubscriptionOptions options;
     std::string cursor;
+    routing::Slot slot;  // of the subscription, for its floor
   };
 
-  void Add(std::string filter, const SubscriptionOptions& options) {
-    scans_.push_back({std::move(filter), options, {}});
+  void Add(std::string filter, const SubscriptionOptions& options, routing::Slot slot) {
+    scans_.push_back({std::move(filter), options, {}, slot});
     holds_live_ = true;
   }
 

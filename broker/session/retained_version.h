@@ -35,10 +35,17 @@ inline constexpr std::uint64_t kFloorKeepMs = 120'000;
 // A retained message of QoS 0 waits this long for its version, and is then routed without one.
 inline constexpr std::uint64_t kVersionWaitMs = 500;
 
+// Null if the floor leaves the shard out.
+[[nodiscard]] inline const RetainedVersion* FindVersion(const RetainedFloor& floor,
+                                                        std::uint32_t shard) {
+  const auto found = std::ranges::lower_bound(floor, shard, {}, &RetainedVersion::shard);
+  return found != floor.end() && found->shard == shard ? &*found : nullptr;
+}
+
 // Whether the write was stored when the floor was read.
 [[nodiscard]] inline bool IsCovered(const RetainedVersion& version, const RetainedFloor& floor) {
-  const auto found = std::ranges::lower_bound(floor, version.shard, {}, &RetainedVersion::shard);
-  return found != floor.end() && found->shard == version.shard && !version.IsAfter(*found);
+  const RetainedVersion* const newest = FindVersion(floor, version.shard);
+  return newest != nullptr && !version.IsAfter(*newest);
 }
 
 }  // namespace tern::session

@@ -255,10 +255,10 @@ class Store {
   virtual void SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                            Ticket ticket) = 0;
   // Asks for the next page (at most `count` messages) of the retained messages that match `filter`;
-  // an empty cursor begins.
+  // an empty cursor begins. The page does not wait for live copies that `floor` covers (G7).
   virtual void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan,
-                            std::string_view filter, std::string_view cursor,
-                            std::uint32_t count) = 0;
+                            std::string_view filter, std::string_view cursor, std::uint32_t count,
+                            const RetainedFloor& floor) = 0;
 
   // False if no write with a version has been requested, so every floor is empty. Any thread.
   [[nodiscard]] virtual bool NeedsRetainedFloor() const { return false; }

@@ -9,6 +9,7 @@
 #include "broker/store/retained/floor_selection.h"
 #include "broker/store/shard_chooser.h"
 #include "broker/store/store.h"
+#include "cluster/life/admission.h"
 
 namespace tern::replica {
 namespace {
@@ -158,8 +159,8 @@ bool RequestRouter::Prepare(std::uint32_t /*shard*/, request::Unsubscribe& reque
 }
 
 bool RequestRouter::Prepare(std::uint32_t /*shard*/, request::ScanRetained& request) {
-  scanner_.Scan(node_.map, request.connection, request.scan, request.filter, request.cursor,
-                request.count);
+  if (node_.format < life::kScansWithFloor) request.floor.clear();
+  scanner_.Scan(node_.map, std::move(request));
   return false;
 }
 

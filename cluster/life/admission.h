@@ -34,6 +34,8 @@ inline constexpr directory::FormatVersion kMembersTimeJobs(13);
 inline constexpr directory::FormatVersion kUpgradesStreams(13);
 // Copies in global sessions are charged to tenants, and nodes report stored bytes by kind.
 inline constexpr directory::FormatVersion kChargesTenants(13);
+// A scan of retained messages carries its subscription's floor.
+inline constexpr directory::FormatVersion kScansWithFloor(13);
 
 // Whether the directory's leader leads the cluster's only shard, as nodes of release 0.8 expect.
 [[nodiscard]] inline bool ShardFollowsDirectory(std::uint32_t shards,

@@ -610,7 +610,7 @@ void MemoryStore::SetRetained(const mqtt::MessageView& message, const SharedByte
 
 void MemoryStore::ScanRetained(net::ConnectionHandle connection, std::uint32_t scan,
                                std::string_view filter, std::string_view cursor,
-                               std::uint32_t count) {
+                               std::uint32_t count, const session::RetainedFloor& /*floor*/) {
   const RetainedStore::Page page = retained_.Scan(filter, cursor, count, now_ms_);
   environment_.events.OnRetainedPage(connection, scan, page.messages, page.next);
 }

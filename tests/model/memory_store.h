@@ -82,7 +82,8 @@ class MemoryStore final : public session::Store, public session::Subscribers {
   void SetRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload,
                    session::Ticket ticket) override;
   void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
-                    std::string_view cursor, std::uint32_t count) override;
+                    std::string_view cursor, std::uint32_t count,
+                    const session::RetainedFloor& floor) override;
 
   // session::Subscribers: a message for durable subscribers.
   void Deliver(session::Publication& publication, std::span<const session::SlotPick> slots,

@@ -58,7 +58,9 @@ class ClientLoop final : public EventSink, private session::Subscribers {
     });
   }
   void Scan(const std::string& cursor = {}) {
-    loop_.PostCall([this, cursor] { link_.ScanRetained({loop_.id(), 0, 1}, 1, "#", cursor, 5); });
+    loop_.PostCall([this, cursor] {
+      link_.ScanRetained({loop_.id(), 0, 1}, 1, "#", cursor, 5, {});
+    });
   }
   void Submit(Event&& event) override {
     std::visit([&](const auto& body) { this->Handle(event.connection, body); }, event.body);

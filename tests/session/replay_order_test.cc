@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/session/replay_limits.h"
+#include "broker/store/retained/recent_writes.h"
 #include "tests/session/rig.h"
 
 namespace tern::session {
@@ -111,6 +112,8 @@ TEST_P(ReplayOrder, AValueThatChangesMeanwhileDoesNotOvertakeItsHeldUpdates_G4_G
   const std::string last = TopicOf(kRetained - 1);
   device_.Publish(last, "1", QoS::k0, true);
   device_.Publish(last, "2", QoS::k0, true);
+  home_.GoOnReading();
+  rig_.Pass(milliseconds(replica::RecentWrites::kLiveCopyMs));
   std::vector<std::string> values;
   for (const Received& message : ReadAll()) {
     if (message.topic == last) values.push_back(message.payload);

@@ -152,7 +152,11 @@ TEST(RecentWrites, OlderLiveValuesPrecedeTheRetainedOneOnASingleNode_G7) {
     device.Publish("t", "1", mqtt::QoS::k1, true);
     // The store reads the floor, takes two writes, and gets to the replay before their live copies.
     rig.HoldStore();
-    subscriber.Subscribe("t", mqtt::QoS::k1);
+    const mqtt::Subscription wanted{"t", mqtt::QoS::k1, false, false, 0};
+    mqtt::Subscribe subscribe;
+    subscribe.packet_id = 1;
+    subscribe.subscriptions = mqtt::Subscriptions(std::span(&wanted, 1));
+    subscriber.Send(subscribe);
     rig.Hold(0);
     rig.ReleaseStore();
     rig.HoldStore();
@@ -174,13 +178,33 @@ TEST(RecentWrites, AValueWaitsOnlyForAnOlderOneThatNoFloorCovers_G7) {
   view.topic = "t";
   const std::vector<MessageRef> page{MessageRef(view)};
   replica::RecentWrites writes;
-  writes.NoteWrite("t", 1);
+  writes.NoteWrite("t", {1}, 1);
   writes.NoteReader(2);
-  writes.NoteWrite("other", 3);
-  writes.NoteWrite("t", 4);
-  EXPECT_LT(writes.GetSettledMs(page), 4);
-  writes.NoteWrite("t", 5);
-  EXPECT_EQ(writes.GetSettledMs(page), 4 + replica::RecentWrites::kLiveCopyMs);
+  writes.NoteWrite("other", {2}, 3);
+  writes.NoteWrite("t", {3}, 4);
+  EXPECT_LT(writes.GetSettledMs(page, {}), 4);
+  writes.NoteWrite("t", {}, 5);
+  constexpr std::int64_t kWaitMs = replica::RecentWrites::kLiveCopyMs;
+  EXPECT_EQ(writes.GetSettledMs(page, {}), 4 + kWaitMs);
+  EXPECT_EQ(writes.GetSettledMs(page, {RetainedVersion{2}}), 4 + kWaitMs);
+  EXPECT_LT(writes.GetSettledMs(page, {RetainedVersion{3}}), 4);
+  writes.NoteWrite("t", {4}, 6);
+  EXPECT_EQ(writes.GetSettledMs(page, {RetainedVersion{4}}), 5 + kWaitMs);
+}
+
+TEST(RecentWrites, ABusyTopicsValueIsReplayedAtOnce) {
+  for (const mqtt::QoS qos : {mqtt::QoS::k0, mqtt::QoS::k1}) {
+    Rig rig;
+    Peer& device = rig.Connect("device");
+    for (const std::uint32_t expiry_s : {0U, 100U, 0U}) {
+      for (const char* filter : {"t", "#"}) {
+        for (const char* value : {"1", "2"}) device.Publish("t", value, qos, true);
+        Peer& subscriber = rig.Connect("s", mqtt::Version::k5, true, expiry_s);
+        subscriber.Subscribe(filter, mqtt::QoS::k1);
+        EXPECT_EQ(subscriber.TakePublishes().size(), 1U) << expiry_s << filter;
+      }
+    }
+  }
 }
 
 }  // namespace

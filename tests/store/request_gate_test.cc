@@ -116,7 +116,7 @@ TEST_F(RequestGateTest, HeldRequestsKeepTheirOrder_G4) {
   Block();
   Claim({});
   Subscribe(kSender, {});
-  ScanRetained(kSender, 1, "t", {}, 1);
+  ScanRetained(kSender, 1, "t", {}, 1, {});
   SetRetained(message_, {}, {kSender, 2});
   ReceiveQos2({kSender}, 1, message_, {}, {kSender, 3});
   ReleaseQos2(kSender, 1);

@@ -203,7 +203,7 @@ bool StoreClient::ScanRetained(std::string_view filter, std::string_view cursor,
   Request* request = Begin(handle);
   if (request == nullptr) return false;
   request->scanned = std::move(done);
-  store_.ScanRetained(handle, 0, filter, cursor, count);
+  store_.ScanRetained(handle, 0, filter, cursor, count, {});
   return true;
 }
 

@@ -39,6 +39,7 @@ enum class RequestKind : std::uint8_t {
   kAppend = 21,
   kStreamCall = 22,
   kSubscribeWithRoom = 23,
+  kScanWithFloor = 24,
 };
 
 // The number and the ticket that a message comes with.
@@ -100,11 +101,16 @@ void VisitFields(auto& io, MaybeConst<request::Received> auto& r) {
   io(r.connection, r.sequence);
 }
 
-void VisitFields(auto& io, MaybeConst<request::ScanRetained> auto& r) {
-  io.Kind(RequestKind::kScan);
+void VisitFields(auto& io, MaybeConst<request::ScanRetained> auto& r, bool has_floor) {
+  io.Kind(has_floor ? RequestKind::kScanWithFloor : RequestKind::kScan);
   io(r.connection, r.scan, r.count, r.filter);
   io.Bytes(r.cursor);
-  io.Demand(r.count != 0 && !r.filter.empty());
+  if (has_floor) io(r.floor);
+  io.Demand(r.count != 0 && !r.filter.empty() && r.floor.empty() != has_floor);
+}
+
+void VisitFields(FieldEncoder& out, const request::ScanRetained& r) {
+  VisitFields(out, r, !r.floor.empty());
 }
 
 // The filters only choose the shards that are asked.
@@ -364,7 +370,8 @@ void DecodeRequest(RequestKind kind, FieldDecoder& in, RequestHandler handle) {
     case RequestKind::kStoreRetain:
       return DecodeAs<request::SetRetained>(in, handle, Form::kOfStore);
     case RequestKind::kScan:
-      return DecodeAs<request::ScanRetained>(in, handle);
+    case RequestKind::kScanWithFloor:
+      return DecodeAs<request::ScanRetained>(in, handle, kind == RequestKind::kScanWithFloor);
     case RequestKind::kResume:
       return DecodeAs<request::Resume>(in, handle);
     case RequestKind::kResumed:

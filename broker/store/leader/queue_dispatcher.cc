@@ -458,8 +458,9 @@ void QueueDispatcher::ReadReplays(LedSession& session, std::span<const KeptRepla
     const RetainedView::Page page =
         context_.retained.ScanBounded(kept.filter, kept.cursor, kReplayPage, context_.now_ms);
     // RetainedReader delays such a page.
-    if (context_.recent_writes.GetSettledMs(page.messages) > context_.now_ms &&
-        session.feed.live != nullptr) {
+    if (session.feed.live != nullptr && !page.messages.empty() &&
+        context_.recent_writes.GetSettledMs(page.messages, GetFloor(session, kept)) >
+            context_.now_ms) {
       return AskElsewhere(session, kept, kReplayPage, spent);
     }
     if (!AddToBatch(session, replays, page, spent)) return;
@@ -556,8 +557,19 @@ void QueueDispatcher::AskElsewhere(LedSession& session, const KeptReplay& kept, 
   // before they are delivered, so the page is no older than those.
   const bool needs_all = context_.state->sessions().FindSession(session.id)->bridge != nullptr;
   session.feed.live->Forget(needs_all ? INT64_MAX : context_.now_ms - kSkewMs);
-  context_.output.requests.emplace_back(
-      request::ScanRetained{{}, BeginScan(session, kept, spent), count, kept.filter, kept.cursor});
+  context_.output.requests.emplace_back(request::ScanRetained{{},
+                                                              BeginScan(session, kept, spent),
+                                                              count,
+                                                              kept.filter,
+                                                              kept.cursor,
+                                                              GetFloor(session, kept)});
+}
+
+session::RetainedFloor QueueDispatcher::GetFloor(LedSession& session,
+                                                 const KeptReplay& kept) const {
+  const LedSubscription* const subscription = session.subscriptions.Find(kept.filter);
+  if (subscription == nullptr) return {};
+  return context_.lists.floors().Get({&session, subscription->slot});
 }
 
 std::uint32_t QueueDispatcher::BeginScan(LedSession& session, const KeptReplay& kept,

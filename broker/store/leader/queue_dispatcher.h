@@ -115,6 +115,7 @@ class QueueDispatcher {
                      std::span<const BodyId> bodies, bool ends_batch);
   void ResumeReplay(std::uint32_t scan, const RetainedView::Page& page,
                     std::span<const BodyId> bodies);
+  [[nodiscard]] session::RetainedFloor GetFloor(LedSession& session, const KeptReplay& kept) const;
   [[nodiscard]] std::uint32_t BeginScan(LedSession& session, const KeptReplay& kept,
                                         std::uint32_t spent = 0);
   struct EndedScan {

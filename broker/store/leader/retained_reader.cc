@@ -37,7 +37,7 @@ void RetainedReader::SendPage(const request::ScanRetained& request) {
   RetainedView::Page page =
       context_.retained.ScanBounded(request.filter, request.cursor, request.count, context_.now_ms);
   context_.recent_writes.NoteReader(context_.now_ms);
-  const std::int64_t due_ms = context_.recent_writes.GetSettledMs(page.messages);
+  const std::int64_t due_ms = context_.recent_writes.GetSettledMs(page.messages, request.floor);
   Event response{request.connection,
                  event::RetainedPage{request.scan, std::move(page.messages), std::move(page.next)}};
   if (due_ms <= context_.now_ms) return context_.events.Submit(std::move(response));

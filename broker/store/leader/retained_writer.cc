@@ -47,10 +47,7 @@ void RetainedWriter::Set(const mqtt::MessageView& message, const SharedBytes& sh
       unlogged_bytes_ += message.payload.size();
     }
     Count();
-    if (ticket.number != 0 && !mqtt::IsError(reason)) {
-      context_.recent_writes.NoteWrite(message.topic, context_.now_ms);
-      return AnswerUnlogged(message.topic, ticket);
-    }
+    if (ticket.number != 0 && !mqtt::IsError(reason)) return AnswerUnlogged(message.topic, ticket);
   } else if (const auto fitting = FitIntoLimits(message, of_outbox)) {
     RetainProposal proposal;
     proposal.ticket = ticket;
@@ -71,11 +68,12 @@ void RetainedWriter::Set(const mqtt::MessageView& message, const SharedBytes& sh
 void RetainedWriter::AnswerUnlogged(std::string_view topic, const session::Ticket& ticket) {
   if (const std::uint64_t order = context_.retained.FindAwaited(topic); order != 0) {
     behind_entries_.emplace(order, ticket);
-    return;
+    return context_.recent_writes.NoteWrite(topic, {}, context_.now_ms);
   }
   RetainedClock& clock = context_.retained_clock;
   clock.NoteWrite(context_.now_ms);
   answers_.push_back({ticket, clock.StampUnlogged(context_.state->retained_sequence().last())});
+  context_.recent_writes.NoteWrite(topic, answers_.back().version, context_.now_ms);
 }
 
 void RetainedWriter::AnswerApplied(const RetainProposal& proposal, const Applied& applied) {
@@ -122,7 +120,7 @@ bool RetainedWriter::AdmitTenant(const mqtt::MessageView& message, bool is_from_
   } else if (is_will && context_.node.full_tenants.Contains(message.topic)) {
     return false;
   }
-  if (!context_.retained.ExceedsShare(message)) return true;
+  if (!context_.retained.ExceedsShare(message.topic, RetainedStore::CostOf(message))) return true;
   ledger.RecordExceededShare(tenancy::SplitTopic(message.topic).tenant,
                              tenancy::Resource::kRetainedStore,
                              static_cast<std::uint64_t>(context_.now_ms));
@@ -206,7 +204,11 @@ void RetainedWriter::LogShown(std::string_view topic) {
 void RetainedWriter::OnApplied(const RetainProposal& proposal, const Applied& applied) {
   const bool newest = context_.retained.Applied(proposal.topic, proposal.order);
   const bool taken = applied.outcome == Applied::Outcome::kDone;
-  if (taken && !proposal.shown) context_.recent_writes.NoteWrite(proposal.topic, context_.now_ms);
+  if (taken && !proposal.shown) {
+    context_.recent_writes.NoteWrite(
+        proposal.topic, context_.retained_clock.GetLoggedVersion(applied.retained_sequence),
+        context_.now_ms);
+  }
   if (newest && taken) {
     const auto& values = context_.state->retained().values();
     const auto found = values.find(proposal.topic);

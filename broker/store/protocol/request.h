@@ -110,6 +110,7 @@ struct ScanRetained {
   std::uint32_t count = 0;
   std::string filter;
   std::string cursor;
+  session::RetainedFloor floor = {};  // of the subscription; empty: it skips no live copy
 };
 struct ReadRetainedFloor {
   static constexpr bool kMayOvertake = true;
@@ -231,9 +232,10 @@ class RequestSink : public session::Store {
     Submit(request::SetRetained{session::MessageRef(message, shared_payload), ticket});
   }
   void ScanRetained(net::ConnectionHandle connection, std::uint32_t scan, std::string_view filter,
-                    std::string_view cursor, std::uint32_t count) override {
-    Submit(
-        request::ScanRetained{connection, scan, count, std::string(filter), std::string(cursor)});
+                    std::string_view cursor, std::uint32_t count,
+                    const session::RetainedFloor& floor) override {
+    Submit(request::ScanRetained{connection, scan, count, std::string(filter), std::string(cursor),
+                                 floor});
   }
   void ReadRetainedFloor(session::Ticket ticket, std::span<const std::string> filters) override {
     Submit(request::ReadRetainedFloor{ticket, {filters.begin(), filters.end()}});

@@ -37,14 +37,10 @@ std::optional<std::uint32_t> RetainedScanner::FindLoop(net::ConnectionHandle con
   return (number & ~kScannerNumberBit) % loops_;
 }
 
-void RetainedScanner::Scan(const ShardMap& layout, net::ConnectionHandle connection,
-                           std::uint32_t number, std::string_view filter, std::string_view cursor,
-                           std::uint32_t count) {
+void RetainedScanner::Scan(const ShardMap& layout, request::ScanRetained request) {
   const std::uint32_t shards = layout.CountRetainedShards();
-  if (shards == 1) {
-    send_(0, {connection, number, count, std::string(filter), std::string(cursor)});
-    return;
-  }
+  if (shards == 1) return send_(0, std::move(request));
+  const net::ConnectionHandle connection = request.connection;
   if (last_number_ + loops_ >= kScannerNumberBit) last_number_ %= loops_;
   last_number_ += loops_;
   // A proxy searches a connection's unanswered requests one by one, and a store may have thousands.
@@ -55,28 +51,33 @@ void RetainedScanner::Scan(const ShardMap& layout, net::ConnectionHandle connect
   PendingScan& scan = scans_[sender];
   scan = {};
   scan.asker = connection;
-  scan.asker_number = number;
+  scan.asker_number = request.scan;
   scan.number = last_number_ | kScannerNumberBit;
-  if (ShardMap::IsExactFilter(filter)) {
-    send_(layout.ShardOfRetained(filter),
-          {sender, scan.number, count, std::string(filter), std::string(cursor)});
-    return;
-  }
-  scan.merger.emplace(count, is_store ? RetainedView::kPageBytes : kClientPageBytes);
+  request.connection = sender;
+  request.scan = scan.number;
+  if (ShardMap::IsExactFilter(request.filter))
+    return Ask(layout.ShardOfRetained(request.filter), request);
+  scan.merger.emplace(request.count, is_store ? RetainedView::kPageBytes : kClientPageBytes);
   scan.layout = layout;
-  scan.filter = filter;
-  scan.cursor = cursor;
-  scan.count_per_shard = GetCountPerShard(count, shards);
-  AskNextShards(sender, scan);
+  request.count = GetCountPerShard(request.count, shards);
+  scan.request = std::move(request);
+  AskNextShards(scan);
 }
 
-void RetainedScanner::AskNextShards(net::ConnectionHandle connection, PendingScan& scan) {
+void RetainedScanner::Ask(std::uint32_t shard, const request::ScanRetained& request) {
+  request::ScanRetained part{request.connection, request.scan, request.count, request.filter,
+                             request.cursor};
+  if (const auto* const version = session::FindVersion(request.floor, shard))
+    part.floor = {*version};
+  send_(shard, std::move(part));
+}
+
+void RetainedScanner::AskNextShards(PendingScan& scan) {
   for (; scan.next_shard < scan.layout.shards && scan.in_flight < kShardsInFlightMax;
        ++scan.next_shard) {
     if (!scan.layout.HoldsRetained(scan.next_shard)) continue;
     ++scan.in_flight;
-    send_(scan.next_shard,
-          {connection, scan.number, scan.count_per_shard, scan.filter, scan.cursor});
+    Ask(scan.next_shard, scan.request);
   }
 }
 
@@ -89,7 +90,7 @@ bool RetainedScanner::TakePage(net::ConnectionHandle connection, std::uint32_t n
   if (PendingScan& scan = found->second; scan.merger) {
     scan.merger->Add(messages, next);
     --scan.in_flight;
-    AskNextShards(connection, scan);
+    AskNextShards(scan);
     if (scan.in_flight > 0) return true;
   }
   // The asker may scan again at once.

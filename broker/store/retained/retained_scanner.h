@@ -41,10 +41,9 @@ class RetainedScanner {
   [[nodiscard]] std::optional<std::uint32_t> FindLoop(net::ConnectionHandle connection,
                                                       std::uint32_t number) const;
 
-  // As session::Store::ScanRetained(); `connection` is StoreOf() this node for a durable session.
+  // As session::Store::ScanRetained(); the connection is StoreOf() this node for a durable session.
   // Replaces the unanswered scan of any other connection, which its client has given up.
-  void Scan(const ShardMap& layout, net::ConnectionHandle connection, std::uint32_t number,
-            std::string_view filter, std::string_view cursor, std::uint32_t count);
+  void Scan(const ShardMap& layout, request::ScanRetained request);
   // What a proxy answers. False if the page is not for this class but for the connection itself.
   [[nodiscard]] bool TakePage(net::ConnectionHandle connection, std::uint32_t number,
                               std::span<const session::MessageRef> messages,
@@ -64,14 +63,13 @@ class RetainedScanner {
     // Wildcards only:
     std::optional<PageMerger> merger;
     ShardMap layout;
-    std::string filter;
-    std::string cursor;
-    std::uint32_t count_per_shard = 0;
+    request::ScanRetained request;  // for each shard, but with the whole floor
     std::uint32_t next_shard = 0;
     std::uint32_t in_flight = 0;
   };
 
-  void AskNextShards(net::ConnectionHandle connection, PendingScan& scan);
+  void Ask(std::uint32_t shard, const request::ScanRetained& request);
+  void AskNextShards(PendingScan& scan);
 
   const net::ConnectionHandle store_;
   const SendScan send_;

@@ -75,16 +75,15 @@ bool RetainedView::MakeRoom(const mqtt::MessageView& message, std::int64_t now_m
 
 // Topics are spread by hash, so what a tenant holds here stands for each shard. That needs no word
 // from the others, and also stops a tenant whose topics all fall into one shard.
-bool RetainedView::ExceedsShare(const mqtt::MessageView& message) {
+bool RetainedView::ExceedsShare(std::string_view topic, std::uint64_t after) const {
   const RetainedUsage all = budget_ != nullptr ? budget_->GetTotal() : GetUsage();
   tenancy::Amount total{all.messages, all.bytes};
   tenancy::Amount limit{store_.limits().messages, store_.limits().bytes};
-  const std::uint64_t after = RetainedStore::CostOf(message);
   if (total.messages < limit.messages / 4 && total.bytes + after < limit.bytes / 4) return false;
-  const std::string_view tenant = tenancy::SplitTopic(message.topic).tenant;
-  const InLog* const in_log = FindInLog(message.topic);
+  const std::string_view tenant = tenancy::SplitTopic(topic).tenant;
+  const auto in_log = in_log_.empty() ? in_log_.end() : in_log_.find(std::string(topic));
   const std::uint64_t before =
-      in_log != nullptr ? in_log->cost_to_come : store_.CostOf(message.topic);
+      in_log != in_log_.end() ? in_log->second.cost_to_come : store_.CostOf(topic);
   if (tenant.empty() || after <= before) return false;
 
   const tenancy::Amount here = store_.tenants().Get(tenant) + tenants_to_come_.Get(tenant);
@@ -100,7 +99,7 @@ bool RetainedView::ExceedsShare(const mqtt::MessageView& message) {
   if (exceeds_either()) return true;
   total = {all.presence_messages, all.presence_bytes};
   limit = {limit.messages / 2, limit.bytes / 2};
-  return session::IsPresenceTopic(message.topic) && exceeds_either();
+  return session::IsPresenceTopic(topic) && exceeds_either();
 }
 
 RetainedUsage RetainedView::GetUsage() const {

@@ -75,8 +75,9 @@ class RetainedView {
   [[nodiscard]] std::string_view FindTopicWithControlCharacter() const {
     return store_.FindTopicWithControlCharacter();
   }
-  // Whether it would take its tenant beyond its share of the limits (tenancy/usage/share.h).
-  [[nodiscard]] bool ExceedsShare(const mqtt::MessageView& message);
+  // Whether a value that costs `after` would take its tenant beyond its share of the limits
+  // (tenancy/usage/share.h).
+  [[nodiscard]] bool ExceedsShare(std::string_view topic, std::uint64_t after) const;
   // A value (or, without payload, its end) is proposed; the answer is its number.
   [[nodiscard]] std::uint64_t Proposed(const mqtt::MessageView& message);
   // Readers see the proposed entry with this number only when it is applied.

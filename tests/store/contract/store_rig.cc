@@ -135,7 +135,7 @@ std::map<std::string, std::string> StoreRig::Retained() {
   next_page_ = "";
   while (next_page_) {
     const std::string cursor = *next_page_;
-    store().ScanRetained(ConnectionHandle(0, 0, 1), 1, "#", cursor, 100);
+    store().ScanRetained(ConnectionHandle(0, 0, 1), 1, "#", cursor, 100, {});
   }
   return retained_;
 }

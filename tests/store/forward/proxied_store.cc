@@ -93,8 +93,7 @@ class ProxiedStore::Router final : public RequestSink {
 
   void Submit(Request&& request) override {
     if (const auto* const scan = std::get_if<request::ScanRetained>(&request)) {
-      return scanner_.Scan(owner_.map_, scan->connection, scan->scan, scan->filter, scan->cursor,
-                           scan->count);
+      return scanner_.Scan(owner_.map_, *scan);
     }
     const std::uint32_t shard = std::visit([this](auto& kind) { return Route(kind); }, request);
     links_[shard]->proxy().Submit(std::move(request));

@@ -144,6 +144,8 @@ TEST_F(RequestCodec, RetainedMessages) {
   write.ticket.connection = StoreOf(NodeNumber(0));
   ExpectFields(write, "1:17 8:3 8:9 8:8 8:0xfffffffffffffc00 8:4" + message_fields_);
   ExpectFields(request::ScanRetained{kFrom, 2, 64, "#", "ab"}, "1:11 8:70 4:2 4:64 2:1 # 4:2 ab");
+  ExpectFields(request::ScanRetained{kFrom, 2, 64, "#", "ab", {{9, 8, 7, 6}}},
+               "1:24 8:70 4:2 4:64 2:1 # 4:2 ab 4:1 2:6 8:9 4:8 2:7");
   ExpectFields(request::ReadRetainedFloor{{kFrom, 4}, {}}, "1:18 8:70 8:4");
 }
 

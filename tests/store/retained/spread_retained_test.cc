@@ -70,7 +70,7 @@ class ScannedShards {
     return topics;
   }
   void Scan(std::string_view filter, std::string_view cursor = {}, std::uint32_t count = 64) {
-    scanner_.Scan(layout_, kReader, 1, filter, cursor, count);
+    scanner_.Scan(layout_, {kReader, 1, count, std::string(filter), std::string(cursor)});
   }
   // Last come, first served.
   void AnswerAll() {
