@@ -30,6 +30,8 @@ enum class Forecast : std::uint8_t {
   kQueueFull,
   kSlowSubscriber,
   kOffline,
+  kDiskFull,    // QoS 0 that would be queued
+  kTenantFull,  // likewise
 };
 
 struct ClientFacts {

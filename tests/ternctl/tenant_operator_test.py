@@ -135,6 +135,29 @@ class Diagnosis(OperatorCase):
                 self.assertEqual("retained store is full" in self.ctl(f"explain --topic {topic} --retain"), is_refused)
                 self.assertEqual(client.publish_acked(topic, b"x", retain=True).reason >= 0x80, is_refused)
 
+    def test_explain_knows_a_tenants_share_of_the_retained_store(self):
+        self.start({"tenants": TENANTS, "mqtt.retain_max_messages": 24})
+        refusals = []
+        with RawClient(self.ports["acme"]) as client:
+            for number in range(24):
+                forecast = self.ctl(f"explain --tenant acme --topic t/{number} --retain")
+                refusals.append(client.publish_acked(f"t/{number}", b"x", retain=True).reason >= 0x80)
+                self.assertEqual("share of the retained store" in forecast, refusals[-1], number)
+        self.assertEqual(set(refusals), {False, True})
+        self.assertNotIn("Nobody", self.ctl("explain --tenant beta --topic t --retain"))
+
+    def test_explain_knows_that_qos_0_of_a_full_tenant_is_not_stored(self):
+        self.start({"tenants": [{"name": "acme", "max_stored_bytes": "10KiB"}], "mqtt.queue_qos0": True})
+        self.ctl("stream add all $tenant/+/t --max-bytes 4MiB --max-age 1d")
+        with RawClient(self.ports["acme"], 4, "panel", clean=False) as panel:
+            panel.subscribe("t", qos=1)
+            panel.disconnect()
+        line = "explain --topic $tenant/acme/t --qos 0"
+        self.await_text(line, "queued for 1 subscriber and kept in 1 stream")
+        with RawClient(self.ports["acme"]) as client:
+            client.publish_acked("big", bytes(20_000), retain=True)
+        self.await_text(line, "It would be dropped for 1 subscriber.")
+
 
 if __name__ == "__main__":
     main()

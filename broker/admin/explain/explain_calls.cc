@@ -263,8 +263,10 @@ void MatchOnAllNodes(Participants& participants, const v1::ExplainMessageRequest
   request.set_sessions(true);
   std::uint32_t shards = 0;
   std::map<std::uint32_t, int> leaders;
+  std::string refusal;
   for (const auto& part : participants.Run("MatchTopic", request, &MatchTopic)) {
     result.Merge(part);
+    if (!part.result().refusal().empty()) refusal = part.result().refusal();
     shards = std::max(shards, part.shards());
     for (const std::uint32_t shard : part.led_shards()) ++leaders[shard];
   }
@@ -276,6 +278,7 @@ void MatchOnAllNodes(Participants& participants, const v1::ExplainMessageRequest
                 " got no answer from a leader, or changed it; durable sessions may be missing");
   }
   result.WriteWhole(response);
+  response.set_refusal(std::move(refusal));
 }
 
 // A second scan, because a tenant's counts and rows are only those of its own clients.
@@ -441,7 +444,7 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sour
         CollectClientReport(participants, query.to(), query.topic(), query.qos());
   }
   MatchOnAllNodes(participants, query, response);
-  ExplainStreams(*GetCatalog(node), query, response);
+  ExplainStreams(*GetCatalog(node), FindLackOfRoom(node, query), query, response);
   const std::string local(node.SplitTopic(query.topic()).local);
   ApplySinkExclusions(sources.sinks, query.topic(), response);
   const std::string refusal =

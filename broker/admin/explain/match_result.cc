@@ -113,6 +113,11 @@ MatchResult::Verdict MatchResult::Judge(const MatchedSubscriber& subscriber, con
     case session::Forecast::kSlowSubscriber:
       return {kDroppedIndex, ToString(DropReason::kSlowSubscriber),
               "it reads too slowly, and no more QoS 0 can wait; publish and subscribe with QoS 1"};
+    case session::Forecast::kDiskFull:
+      return {kDroppedIndex, ToString(DropReason::kDiskFull), "the disk is too full to queue it"};
+    case session::Forecast::kTenantFull:
+      return {kDroppedIndex, ToString(DropReason::kTenantFull),
+              "the tenant is too full to queue it"};
     case session::Forecast::kOffline:
       return {kDroppedIndex, ToString(DropReason::kOffline),
               is_bridge ? "the bridge is not connected, and queues no QoS 0; publish with QoS 1 "

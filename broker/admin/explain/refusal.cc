@@ -47,14 +47,6 @@ std::string FindRetainedRefusal(NodeCalls& node, const v1::ExplainMessageRequest
   const config::Mqtt& limits = node.settings();
   if (messages > limits.retain_max_messages || bytes > limits.retain_max_bytes)
     return "the retained store is full";
-  const auto tenant = ReadQuotaState(node, tenancy::SplitTopic(query.topic()).tenant);
-  if (!tenant) return {};
-  // Only the tenant's bytes are known, so its messages are taken to have the average size.
-  const std::uint64_t own = tenant->usage.totals[tenancy::figure::kShardKinds] + growth;
-  if (tenancy::ExceedsShare(own, bytes, limits.retain_max_bytes) ||
-      tenancy::ExceedsShare(messages * own / bytes, messages, limits.retain_max_messages)) {
-    return "the tenant has used up its share of the retained store, in most shards or all";
-  }
   return {};
 }
 
@@ -84,6 +76,15 @@ std::string FindLimitRefusal(NodeCalls& node, const v1::ExplainMessageRequest& q
   if (needs_storage && query.retain() && query.qos() > 0)
     return FindRetainedRefusal(node, query, calls);
   return {};
+}
+
+LackOfRoom FindLackOfRoom(NodeCalls& node, const v1::ExplainMessageRequest& query) {
+  if (query.qos() != 0) return {};
+  tenancy::FullTenants full;
+  node.store().shared().ledger.Refresh(full);
+  const bool is_deletion = query.retain() && query.payload_bytes() == 0;
+  return {node.disk_full(),
+          is_deletion ? full.IsOverdrawn(query.topic()) : full.Contains(query.topic())};
 }
 
 std::string DescribeFullTenant(NodeCalls& node, std::string_view topic) {

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "broker/admin/calls/node_calls.h"
+#include "broker/admin/explain/stream_match.h"
 #include "ternmq/admin/v1/explain.pb.h"
 
 namespace tern::admin {
@@ -14,6 +15,9 @@ namespace tern::admin {
 [[nodiscard]] std::string FindLimitRefusal(NodeCalls& node,
                                            const ternmq::admin::v1::ExplainMessageRequest& query,
                                            std::size_t mount_bytes, const CallTable& calls);
+
+[[nodiscard]] LackOfRoom FindLackOfRoom(NodeCalls& node,
+                                        const ternmq::admin::v1::ExplainMessageRequest& query);
 
 // That the topic's tenant has reached max_stored_bytes, and with what.
 [[nodiscard]] std::string DescribeFullTenant(NodeCalls& node, std::string_view topic);

@@ -14,7 +14,7 @@ namespace {
 namespace v1 = ternmq::admin::v1;
 
 v1::MatchedStream JudgeStream(const streams::Catalog& catalog, const streams::Stream& stream,
-                              const v1::ExplainMessageRequest& query) {
+                              LackOfRoom lack, const v1::ExplainMessageRequest& query) {
   v1::MatchedStream row;
   row.set_name(stream.name);
   row.set_kind("stream");
@@ -29,6 +29,9 @@ v1::MatchedStream JudgeStream(const streams::Catalog& catalog, const streams::St
     row.set_detail(catalog.IsFull({stream.id, row.partition()})
                        ? "stream " + stream.name + " is full"
                        : "the tenant has used up its share of stream " + stream.name);
+  } else if (lack.on_disk || (lack.in_tenant && stream.is_global())) {
+    row.set_outcome("skipped");
+    row.set_detail(lack.on_disk ? "the disk is full" : "the tenant has reached max_stored_bytes");
   } else {
     row.set_outcome("kept");
     row.set_detail("readers can replay it");
@@ -54,8 +57,8 @@ bool WouldKeep(const streams::Stream& stream, const v1::ExplainMessageRequest& q
   return (query.qos() != 0 || stream.keeps_qos0) && std::ranges::any_of(stream.filters, matches);
 }
 
-void ExplainStreams(const streams::Catalog& catalog, const v1::ExplainMessageRequest& query,
-                    v1::ExplainMessageResponse& response) {
+void ExplainStreams(const streams::Catalog& catalog, LackOfRoom lack,
+                    const v1::ExplainMessageRequest& query, v1::ExplainMessageResponse& response) {
   if (!catalog.empty() && streams::IsReservedTopic(query.topic())) {
     response.set_refusal("$stream/ and $queue/ are reserved while a stream or queue exists");
     return;
@@ -63,7 +66,7 @@ void ExplainStreams(const streams::Catalog& catalog, const v1::ExplainMessageReq
   std::vector<const streams::Stream*> matching;
   catalog.Match(query.topic(), matching);
   for (const streams::Stream* const stream : matching) {
-    v1::MatchedStream row = JudgeStream(catalog, *stream, query);
+    v1::MatchedStream row = JudgeStream(catalog, *stream, lack, query);
     if (row.outcome() == "refused") response.set_refusal(row.detail());
     if (stream->role == streams::Stream::Role::kPlain) *response.add_streams() = row;
     for (const streams::Id id : catalog.ListConsumers(stream->id)) {
@@ -82,7 +85,7 @@ std::vector<std::string> ListStreamAccessTopics(const streams::Catalog& catalog,
   v1::ExplainMessageRequest query;
   query.set_topic(topic);
   v1::ExplainMessageResponse matched;
-  ExplainStreams(catalog, query, matched);
+  ExplainStreams(catalog, {}, query, matched);
   std::vector<std::string> topics;
   for (const v1::MatchedStream& row : matched.streams()) {
     if (row.kind() != "sink") topics.push_back("$" + row.kind() + "/" + row.name());

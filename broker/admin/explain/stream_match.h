@@ -10,8 +10,14 @@ namespace tern::admin {
 [[nodiscard]] bool WouldKeep(const streams::Stream& stream,
                              const ternmq::admin::v1::ExplainMessageRequest& query);
 
+// Why a message of QoS 0, which is not rejected, would not be stored.
+struct LackOfRoom {
+  bool on_disk = false;
+  bool in_tenant = false;
+};
+
 // Sets `streams` and `refusal`.
-void ExplainStreams(const streams::Catalog& catalog,
+void ExplainStreams(const streams::Catalog& catalog, LackOfRoom lack,
                     const ternmq::admin::v1::ExplainMessageRequest& query,
                     ternmq::admin::v1::ExplainMessageResponse& response);
 

@@ -8,6 +8,7 @@
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/explain/client_inspection.h"
 #include "broker/admin/explain/match_result.h"
+#include "broker/admin/explain/refusal.h"
 #include "broker/admin/streams/shard_rpc.h"
 #include "broker/session/client.h"
 #include "broker/session/stream_access.h"
@@ -134,6 +135,7 @@ class StoredSubscriber final : public MatchedSubscriber {
     std::string_view topic;
     const v1::ConnectionFacts& connection;
     std::int64_t now_ms;  // of the store's loop
+    LackOfRoom lack;
   };
   StoredSubscriber(const replica::SessionRecord& record, const Sources& sources)
       : record_(record), sources_(sources) {}
@@ -175,6 +177,8 @@ class StoredSubscriber final : public MatchedSubscriber {
       if (!is_served()) return Forecast::kOffline;
       return sources_.connection.drops_qos0() ? Forecast::kSlowSubscriber : Forecast::kSent;
     }
+    if (sources_.lack.on_disk) return Forecast::kDiskFull;
+    if (sources_.lack.in_tenant) return Forecast::kTenantFull;
     // The size of the message is not known, so it is taken to be the average of the queue.
     const std::uint64_t cost =
         messages.empty() ? 0 : record_.queue.waiting_bytes() / messages.size();
@@ -211,7 +215,9 @@ class StoredSubscriber final : public MatchedSubscriber {
 class SessionMatch {
  public:
   SessionMatch(NodeCalls& node, const v1::MatchTopicRequest& request)
-      : node_(node), result_(request.query(), GetCatalog(node)) {
+      : node_(node),
+        result_(request.query(), GetCatalog(node)),
+        lack_(FindLackOfRoom(node, request.query())) {
     for (const v1::ConnectionFacts& facts : request.connections()) {
       connections_[facts.client_id()].MergeFrom(facts);
     }
@@ -225,12 +231,22 @@ class SessionMatch {
       if (!store.OfShard(shard_).leads()) continue;
       if (!MatchShard(store.OfShard(shard_), steps)) return false;
       led_shards_.insert(shard_);
+      const v1::ExplainMessageRequest& query = result_.query();
+      // With QoS 0 it is still delivered.
+      if (query.retain() && query.qos() != 0 &&
+          store.OfShard(shard_).ExceedsRetainedShare(query.topic(), query.payload_bytes())) {
+        exceeds_share_ = true;
+      }
     }
     return true;
   }
 
   void WriteResult(v1::MatchTopicResponse& response) const {
     result_.WritePart(response);
+    if (exceeds_share_) {
+      response.mutable_result()->set_refusal(
+          "the tenant has used up its share of the retained store");
+    }
     response.set_shards(shard_);
     response.mutable_led_shards()->Add(led_shards_.begin(), led_shards_.end());
   }
@@ -265,12 +281,15 @@ class SessionMatch {
     replica::ShardLoop& home = node_.store().OfShard(shard_);
     result_.EndClient(
         record.client_id,
-        StoredSubscriber(record, {shard, home.gate(), node_.settings(), result_.query().topic(),
-                                  connection, static_cast<std::int64_t>(home.loop().now_ms())}));
+        StoredSubscriber(record,
+                         {shard, home.gate(), node_.settings(), result_.query().topic(), connection,
+                          static_cast<std::int64_t>(home.loop().now_ms()), lack_}));
   }
 
   NodeCalls& node_;
   MatchResult result_;
+  const LackOfRoom lack_;
+  bool exceeds_share_ = false;
   std::map<std::string, v1::ConnectionFacts> connections_;
   std::set<std::uint32_t> led_shards_;
   std::uint32_t shard_ = 0;

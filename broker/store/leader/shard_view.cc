@@ -48,6 +48,14 @@ std::vector<StuckSession> ShardView::ListStuckSessions() const {
   return context_->stuck_sessions.List(state(), now_ms());
 }
 
+bool ShardView::ExceedsRetainedShare(std::string_view topic, std::uint64_t payload_bytes) const {
+  mqtt::MessageView empty;
+  empty.topic = topic;
+  return leads() && payload_bytes != 0 && context_->node.shared.ledger.has_tenants() &&
+         context_->node.map.ShardOfRetained(topic) == context_->shard &&
+         context_->retained.ExceedsShare(topic, RetainedStore::CostOf(empty) + payload_bytes);
+}
+
 std::string_view ShardView::FindJammingTopic() const {
   if (!leads() || context_->settings.reject_control_characters) return {};
   return context_->retained.FindTopicWithControlCharacter();

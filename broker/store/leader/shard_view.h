@@ -47,6 +47,9 @@ class ShardView {
   [[nodiscard]] const SessionRecord* FindSession(std::string_view client_id) const;
   // Empty unless it leads.
   [[nodiscard]] std::vector<StuckSession> ListStuckSessions() const;
+  // Whether this leader holds the topic, and would refuse its tenant a retained value of that size.
+  [[nodiscard]] bool ExceedsRetainedShare(std::string_view topic,
+                                          std::uint64_t payload_bytes) const;
   // A retained topic at which subscribers may disconnect. Empty if there is none, or unless it
   // leads.
   [[nodiscard]] std::string_view FindJammingTopic() const;
