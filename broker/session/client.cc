@@ -26,8 +26,10 @@ constexpr std::uint64_t kUnansweredMsMax = 10'000;
 
 // A refused client has this long to get deliveries, and kUnansweredMsMax to work on them. Paho
 // acknowledges a batch of them at once, so after that the close waits for the client's next packet.
+// This replaces the keep alive: the batch grows with the client's unanswered publishes, and
+// outlasts it.
 constexpr std::uint64_t kPostponedCloseMs = 1000;
-constexpr std::uint64_t kPostponedCloseMsMax = 120'000;
+constexpr std::uint64_t kPostponedCloseMsMax = 300'000;
 
 // How often an overdue client is checked again while its reactor reads nothing.
 constexpr std::uint64_t kSuspendedRecheckMs = 500;
@@ -503,7 +505,7 @@ bool Client::OutOfTime(std::uint64_t now_ms) {
   // `now_ms` may be earlier than the times below (net::PeerDeadlines), so nothing is subtracted.
   const bool listening = !connection_.reactor().input_suspended();
   if (keep_alive_ms > 0 && listening && !connection_.reading_paused() &&
-      now_ms >= LastPacketMs() + keep_alive_ms) {
+      inbound_.postponed_close() == nullptr && now_ms >= LastPacketMs() + keep_alive_ms) {
     counters.keep_alive_timeouts.Add();
     Close(Reason::kKeepAliveTimeout, "no packet received within 1.5 times the keep alive",
           net::CloseCause::kTimeout);
@@ -556,7 +558,7 @@ void Client::ArmTimer(std::uint64_t now_ms) {
   const auto progress_ms =
       static_cast<std::uint64_t>(sessions_.settings().progress_timeout.count());
   std::uint64_t due = UINT64_MAX;
-  if (keep_alive_ms > 0) {
+  if (keep_alive_ms > 0 && inbound_.postponed_close() == nullptr) {
     const std::uint64_t since = connection_.reading_paused() ? now_ms : LastPacketMs();
     due = since + keep_alive_ms;
   }

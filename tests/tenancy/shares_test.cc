@@ -382,14 +382,19 @@ TEST_F(TenantShares, ARefusedConsumerOfMqtt3StaysUntilItHasAcknowledgedItsBatch)
   for (const bool acknowledges : {true, false}) {
     Start(10'000);
     rig_->UseListener({.policy = {true}, .tenant = "loud"});
-    Peer& worker = rig_->Connect("worker", mqtt::Version::k311, false);
+    mqtt::Connect connect;
+    connect.version = mqtt::Version::k311;
+    connect.client_id = "worker";
+    connect.clean_start = false;
+    connect.keep_alive_s = 60;
+    Peer& worker = rig_->Connect(connect);
     worker.Subscribe("#", QoS::k1);
     EXPECT_LT(Publish("loud", 20, 1000), 20);
     worker.Publish("result", "x", QoS::k1);
     rig_->Pass(std::chrono::seconds(100));
     ASSERT_FALSE(worker.closed());
     if (acknowledges) worker.Acknowledge(worker.TakePublishes());
-    rig_->Pass(std::chrono::seconds(acknowledges ? 2 : 22));
+    rig_->Pass(std::chrono::seconds(acknowledges ? 2 : 202));
     EXPECT_TRUE(worker.closed());
     EXPECT_EQ(Publish("loud", 1), acknowledges ? 1 : 0);
   }
