@@ -87,6 +87,22 @@ TEST_F(NodeProblems, AGrowingCounterIsListedForAMinute) {
   EXPECT_THAT(check_after(CounterProblems::kListedSeconds), IsEmpty());
 }
 
+TEST_F(NodeProblems, ATenantJustBelowItsQuotaIsListedWhileItIsRejected) {
+  CounterProblems counters;
+  const auto check = [&](std::int64_t seconds, std::uint64_t rejections) {
+    facts_.now_s += seconds;
+    facts_.storage_rejections["acme"] = rejections;
+    v1::NodeFindings findings;
+    counters.Check(facts_, findings);
+    return NameProblems(findings.items());
+  };
+  EXPECT_THAT(check(0, 7), IsEmpty());
+  EXPECT_THAT(check(5, 8), ElementsAre("warning tenant_full acme"));
+  EXPECT_THAT(check(CounterProblems::kListedSeconds, 8), IsEmpty());
+  facts_.full_tenants["acme"] = "max_stored_bytes";
+  EXPECT_THAT(check(5, 9), IsEmpty()) << "FindNodeProblems lists it";
+}
+
 TEST_F(NodeProblems, RefusedFilesAreListedUntilTheyLoad) {
   facts_.has_refused_files = true;
   EXPECT_THAT(Find(), ElementsAre("warning reload_refused a"));

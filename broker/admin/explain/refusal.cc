@@ -98,7 +98,7 @@ std::string DescribeReachedQuotas(NodeCalls& node, std::string_view tenant, bool
   std::string text = state->DescribeOtherQuotas();
   if (with_storage && state->is_reached[tenancy::kStoredBytes]) {
     text += (text.empty() ? "" : "; and ") + state->DescribeStorage() +
-            ", so nothing more is stored for it";
+            ", so only deletions and wills are still stored for it";
   }
   return text.empty() ? text : " Tenant " + std::string(tenant) + " has reached " + text + ".";
 }

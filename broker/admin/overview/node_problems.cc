@@ -157,8 +157,9 @@ void CheckQueues(const NodeFacts& facts, v1::NodeFindings& findings) {
   }
 }
 
+constexpr std::size_t kTenantsMax = 20;
+
 void CheckTenants(const NodeFacts& facts, v1::NodeFindings& findings) {
-  constexpr std::size_t kTenantsMax = 20;
   const auto add = [&findings](const ProblemKind& kind, const auto& tenants, const char* effect) {
     std::size_t count = 0;
     for (const auto& [tenant, quotas] : tenants) {
@@ -205,6 +206,18 @@ void CounterProblems::Check(const NodeFacts& facts, v1::NodeFindings& findings) 
     *findings.add_items() =
         MakeProblem(problem::kMessagesDropped, facts.node,
                     "node " + facts.node + " drops messages at a limit: " + reasons, facts.node);
+  }
+  // A tenant whose backlog is being consumed is mostly just below its quota.
+  std::size_t listed = facts.full_tenants.size();
+  for (const auto& [tenant, count] : facts.storage_rejections) {
+    const std::string name = "$tenant/" + tenant;
+    before.try_emplace(name,
+                       Seen{.count = count});  // It includes what other nodes rejected long ago.
+    if (!has_grown(name, count) || facts.full_tenants.contains(tenant) || ++listed > kTenantsMax)
+      continue;
+    *findings.add_items() = MakeProblem(problem::kTenantFull, tenant,
+                                        "the tenant was rejected at max_stored_bytes in the last "
+                                        "minute; 'ternctl tenant show' says what it stores");
   }
   const bool discards = has_grown("snapshots", facts.discarded_snapshots);
   if (discards || !facts.catch_up.empty()) {

@@ -57,7 +57,8 @@ struct NodeFacts {
   bool is_auth_breaker_open = false;
   std::map<std::string, std::string> unapplied_definitions;  // why, by stream or queue
   // These count from the node's start.
-  std::map<std::string, std::uint64_t> drops;  // by reason
+  std::map<std::string, std::uint64_t> drops;               // by reason
+  std::map<std::string, std::uint64_t> storage_rejections;  // by tenant with max_stored_bytes
   std::string catch_up;  // its progress; empty once the replicas have caught up
   std::uint64_t discarded_snapshots = 0;
   // What each has reached, in words: max_stored_bytes, and the other quotas.
