@@ -61,6 +61,11 @@ std::vector<std::string> ListOvercommitments(const Settings& settings,
              ", but the smallest disk has room for " + FormatRoundedSize(room),
          "enlarge the disk");
   }
+  if (settings.mqtt.retain_available && sum.max_stored_bytes > settings.mqtt.retain_max_bytes) {
+    warn("max_stored_bytes add up to " + FormatRoundedSize(sum.max_stored_bytes) +
+             ", but the retained store holds " + FormatRoundedSize(settings.mqtt.retain_max_bytes),
+         "raise mqtt.retain_max_bytes, unless they retain far less than that");
+  }
   if (std::ranges::count(nodes, 0U, &NodeCapacity::memory_bytes) != 0) return warnings;
   if (sum.max_connections > all.connections) {
     warn("max_connections add up to " + std::to_string(sum.max_connections) +

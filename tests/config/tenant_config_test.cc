@@ -68,6 +68,8 @@ TEST_F(TenantConfig, QuotasAreAddedUpAgainstTheNodes) {
   EXPECT_THAT(check({.max_stored_bytes = 301}), ElementsAre(HasSubstr("room for 600B")));
   EXPECT_THAT(check({.max_connections = 11}), ElementsAre(HasSubstr("accept 20")));
   EXPECT_THAT(check({.max_sessions = 501}), ElementsAre(HasSubstr("have 1.9MiB")));
+  EXPECT_THAT(check({.max_stored_bytes = (1U << 29U) + 1}),
+              ElementsAre(HasSubstr("room for"), HasSubstr("retained store holds 1GiB")));
   nodes.emplace_back();
   EXPECT_THAT(check({.max_connections = 11}), IsEmpty());
 }

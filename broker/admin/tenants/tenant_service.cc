@@ -96,10 +96,9 @@ std::vector<std::string> TenantService::ListOvercommitments() const {
   }
   std::vector<std::string> warnings = config::ListOvercommitments(
       settings_, quotas, other_stream_bytes, definitions_.ReadCapacities());
-  tenancy::Ledger& ledger = node_.store().shared().ledger;
-  ledger.UseAccounts(*all);
+  const StoredQuotas stored = ReadStoredQuotas(node_);
   for (const auto& [id, stream] : catalog->definitions().streams) {
-    std::string text = ExplainUndersizedStream(stream, ledger.stored_quota_sum());
+    std::string text = ExplainUnfitStream(stream, stored);
     if (!text.empty()) warnings.push_back(std::move(text));
   }
   return warnings;
