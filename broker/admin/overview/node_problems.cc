@@ -211,8 +211,8 @@ void CounterProblems::Check(const NodeFacts& facts, v1::NodeFindings& findings) 
   std::size_t listed = facts.full_tenants.size();
   for (const auto& [tenant, count] : facts.storage_rejections) {
     const std::string name = "$tenant/" + tenant;
-    before.try_emplace(name,
-                       Seen{.count = count});  // It includes what other nodes rejected long ago.
+    // The first count includes what other nodes rejected long ago.
+    before.try_emplace(name, Seen{.count = count});
     if (!has_grown(name, count) || facts.full_tenants.contains(tenant) || ++listed > kTenantsMax)
       continue;
     *findings.add_items() = MakeProblem(problem::kTenantFull, tenant,
