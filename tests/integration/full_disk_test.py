@@ -89,8 +89,12 @@ class FullDiskTest(OwnBrokerTest):
             self.assertEqual(subscriber.ping(), [])
             self.give_back(broker)
             subscriber.publish("t", "must not overtake it", qos=1)
+            # It still holds a delivery, so the close waits for one of its packets. No PUBACK may come first.
             with self.assertRaises(Closed):
-                subscriber.receive()
+                deadline = time.monotonic() + 20
+                while time.monotonic() < deadline:
+                    self.assertEqual(subscriber.ping(), [])
+                    time.sleep(0.25)
         with RawClient(broker.port, 4, "reader", clean=False) as subscriber:
             subscriber.expect_publish("4")
             self.assertEqual(subscriber.ping(), [])
