@@ -22,7 +22,9 @@ struct Connectivity {
   directory::NodeSet leased;
   // The peers whose link either end has found bad.
   directory::NodeSet bad_links;
-  // The peers that can take a leadership from this node.
+  // The peers with a good link and a working disk.
+  directory::NodeSet usable_peers;
+  // Those of them in the serving set, which can take a leadership from this node.
   directory::NodeSet successors;
   // The peers whose Raft and lease messages are dropped, because their link is bad and not needed.
   std::vector<std::string> quarantined;

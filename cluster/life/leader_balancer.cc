@@ -163,16 +163,19 @@ void LeaderBalancer::BalanceShard(std::uint32_t shard, std::uint64_t now_ms) {
 
 // The directory of a node that does not serve may be old, so it goes by what its peers say of
 // themselves. It has a quorum of the group, and therefore reaches a voter of the serving set.
+// An old directory may yield another set than the leader's. The leases then show the real one.
 NodeId LeaderBalancer::ChooseSuccessor(raft::GroupId group, NodeId preferred) const {
   const Connectivity& links = member_.view().connectivity;
   if (ranks_.at(directory::PlaceOf(member_.self())) != Rank::kIneligible) return preferred;
-  const auto can_lead = [&](NodeId node) {
-    return (links.successors & links.leased)[directory::PlaceOf(node)] &&
-           host_->Find(group)->core().LatestMembership().IsVoter(FindReplica(node, group));
-  };
-  if (can_lead(preferred)) return preferred;
-  for (const auto& [id, node] : member_.directory().nodes().all()) {
-    if (!node.Gone() && can_lead(id)) return id;
+  for (const directory::NodeSet& peers : {links.successors, links.usable_peers}) {
+    const auto can_lead = [&](NodeId node) {
+      return (peers & links.leased)[directory::PlaceOf(node)] &&
+             host_->Find(group)->core().LatestMembership().IsVoter(FindReplica(node, group));
+    };
+    if (can_lead(preferred)) return preferred;
+    for (const auto& [id, node] : member_.directory().nodes().all()) {
+      if (!node.Gone() && can_lead(id)) return id;
+    }
   }
   return preferred;
 }

@@ -200,8 +200,8 @@ void LinkMonitor::UpdateServingSet(const DirectoryView& view) {
   const auto chosen = directory::ChooseServingSet(graph, *directory_, voters_, leader_);
   if (std::exchange(connectivity_.serving_set, chosen) != chosen) disturbed_ms_ = now_ms_;
   connectivity_.hung_disks = graph.hung_disks;
-  connectivity_.successors = graph.links[directory::PlaceOf(self_)] & ~graph.hung_disks &
-                             connectivity_.serving_set.value_or(graph.running);
+  connectivity_.usable_peers = graph.links[directory::PlaceOf(self_)] & ~graph.hung_disks;
+  connectivity_.successors = connectivity_.usable_peers & chosen.value_or(graph.running);
   connectivity_.leased = leased;
 }
 
