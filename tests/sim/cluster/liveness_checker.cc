@@ -179,6 +179,7 @@ void LivenessChecker::SetLink(const LinkFault& fault, bool is_faulty) {
 std::string LivenessChecker::RunCanaries(const LastingFaults& faults) {
   const LivenessTerms& terms = faults.DegradesLink() ? kAfterDegradation : kAfterFailure;
   const Micros start = now_;
+  Tell(mqtt::Kind::kTrouble, "run", "keeps the faults").lasts = terms.deadline + terms.watched;
   const auto format_time = [start](Micros time) {
     return std::to_string((time - start) / kMillisecond) + " ms after the faults began";
   };

@@ -106,7 +106,8 @@ class Court {
       const Event& event = story_[place];
       clustered |= event.kind == Kind::kLeads;
       if (event.kind != Kind::kCrash && event.kind != Kind::kTrouble) continue;
-      if (place > connection.opened || (clustered && event.at + kAftermath > opened)) return false;
+      const bool is_in_force = clustered && event.at + event.lasts + kAftermath > opened;
+      if (place > connection.opened || is_in_force) return false;
     }
     return true;
   }

@@ -88,6 +88,22 @@ TEST(JudgeOfUnanswered, OwesWhatWasSentBeforeLeavingUnlessANodeFailed) {
   EXPECT_EQ(found(false, true), Kinds{});
 }
 
+TEST(JudgeOfUnanswered, OwesNothingWhileALastingFaultIsInForce) {
+  const auto found = [](Micros lasts) {
+    Teller teller;
+    teller.Tell(Kind::kLeads, "node");
+    teller.Subscribes("s", teller.Opens("s", true), "x/#");
+    teller.Tell(Kind::kTrouble, "run").lasts = lasts;
+    teller.skipped = 20 * kSecond;
+    const std::uint32_t script = teller.Opens("f", false);
+    teller.Tell(Kind::kSend, "f", script, Message{"f", "x/f", 1, 1}).unanswered = true;
+    teller.Gone("f", script, false);
+    return teller.Found();
+  };
+  EXPECT_EQ(found(0), Kinds{"read and lost"});
+  EXPECT_EQ(found(42 * kSecond), Kinds{});
+}
+
 Message M(std::uint32_t number, int qos = 1, const std::string& topic = "n/1") {
   return {"p", topic, qos, number};
 }

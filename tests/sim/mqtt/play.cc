@@ -13,13 +13,13 @@ constexpr Micros kShortDrainTime = 30 * kSecond;
 
 }  // namespace
 
-void Play::Tell(Kind kind, const std::string& who, const std::string& words) {
+Event& Play::Tell(Kind kind, const std::string& who, const std::string& words) {
   Event event;
   event.at = now_;
   event.kind = kind;
   event.client = who;
   event.filter = words;
-  story.Tell(std::move(event));
+  return story.Tell(std::move(event));
 }
 
 void Play::Drain(Micros quiet) {

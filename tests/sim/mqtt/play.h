@@ -29,7 +29,7 @@ class Play : public Stage {
   // Steps until every client is idle and nothing has come to any of them for `quiet`.
   void Drain(Micros quiet);
   // A crash, or the end of the run.
-  void Tell(Kind kind, const std::string& who, const std::string& words = {});
+  Event& Tell(Kind kind, const std::string& who, const std::string& words = {});
   void Show();
 
   std::vector<std::unique_ptr<Client>> clients_;

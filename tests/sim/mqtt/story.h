@@ -69,6 +69,7 @@ struct Event {
   std::string filter;  // or topic, or words
   int qos = 0;         // as it was received or granted
   std::uint32_t delay_s = 0;
+  Micros lasts = 0;  // of kTrouble, if it outlasts an ordinary fault
   bool clean = false, durable = false, present = false, by_broker = false;
   bool dup = false, retain = false, empty = false;
   bool unanswered = false;  // of kSend: its client leaves without waiting and never resends it
