@@ -24,13 +24,18 @@ constexpr LivenessTerms kAfterFailure{10 * kSecond, 4 * kSecond, 2 * kSecond, 8}
 // A link may stay in use with a round trip of a second, and a canary needs several.
 constexpr LivenessTerms kAfterDegradation{30 * kSecond, 12 * kSecond, 5 * kSecond, 1500};
 
+const LivenessTerms& GetTerms(const LastingFaults& faults) {
+  return faults.DegradesLink() ? kAfterDegradation : kAfterFailure;
+}
+
 }  // namespace
 
 void LivenessChecker::Step() {
   Nodes::Step();
   for (std::size_t place = 0; place < count(); ++place) {
-    if (At(place) != nullptr && At(place)->member().view().applied > newest_.applied)
-      newest_ = At(place)->member().view();
+    if (At(place) == nullptr || At(place)->member().view().applied <= newest_.applied) continue;
+    if (!is_in_core_.empty() && !HoldsEveryQuorum(is_in_core_)) lacked_quorum_at_ = now_;
+    newest_ = At(place)->member().view();
   }
   if (log::Enabled(log::Level::kInfo)) LogChanges();
 }
@@ -131,17 +136,21 @@ void LivenessChecker::CheckLiveness(const std::optional<LinkPattern>& pattern) {
       At(place)->TransferDirectory(leader.member().self());
     return leader.leads_directory();
   });
-  const std::vector<bool> is_in_core = DrawCore();
+  is_in_core_ = DrawCore();
   const LastingFaults faults =
-      pattern ? pattern->DrawFaults(draws_) : DrawLastingFaults(is_in_core, draws_);
+      pattern ? pattern->DrawFaults(draws_) : DrawLastingFaults(is_in_core_, draws_);
   for (const NodeFault& fault : faults.nodes) Inject(fault);
   for (const LinkFault& fault : faults.links) {
     Tell(mqtt::Kind::kTrouble, NameOf(fault.from),
          "has a lasting fault: its link to " + NameOf(fault.to) + " " + Describe(fault));
   }
   std::string violation = RunCanaries(faults);
-  // Replicas may have moved out of the core before the faults were noticed.
-  if (!violation.empty() && HoldsEveryQuorum(is_in_core))
+  // Replicas may have moved out of the core before the faults were noticed. If they have only just
+  // returned, the deadline starts anew.
+  if (!violation.empty() && lacked_quorum_at_ &&
+      now_ < *lacked_quorum_at_ + GetTerms(faults).deadline)
+    violation = RunCanaries(faults);
+  if (!violation.empty() && HoldsEveryQuorum(is_in_core_))
     verdicts_.push_back({"G14", "no progress", std::move(violation)});
   for (const LinkFault& fault : faults.links) SetLink(fault, /*is_faulty=*/false);
   Tell(mqtt::Kind::kTrouble, "run", "repairs the lasting faults");
@@ -177,7 +186,7 @@ void LivenessChecker::SetLink(const LinkFault& fault, bool is_faulty) {
 }
 
 std::string LivenessChecker::RunCanaries(const LastingFaults& faults) {
-  const LivenessTerms& terms = faults.DegradesLink() ? kAfterDegradation : kAfterFailure;
+  const LivenessTerms& terms = GetTerms(faults);
   const Micros start = now_;
   Tell(mqtt::Kind::kTrouble, "run", "keeps the faults").lasts = terms.deadline + terms.watched;
   const auto format_time = [start](Micros time) {

@@ -49,6 +49,9 @@ class LivenessChecker : public Nodes {
   Rng draws_;
   const std::uint16_t shards_;
   life::DirectoryView newest_;  // of any node so far
+  std::vector<bool> is_in_core_;
+  // The last time that the directory changed while the core lacked a quorum.
+  std::optional<Micros> lacked_quorum_at_;
   std::vector<std::string> logged_ = std::vector<std::string>(count());
   std::uint64_t canaries_ = 0;
   std::vector<mqtt::Verdict> verdicts_;
