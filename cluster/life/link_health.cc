@@ -31,11 +31,6 @@ std::size_t GetLaneIndex(peer::LaneClass lane) {
 }  // namespace
 
 void LinkHealth::RecordProbe(peer::LaneClass lane, const LinkProbe& probe, std::uint64_t now_ms) {
-  // If both processes have been probing for so long in vain, the link began with a failure.
-  if (state_ != State::kGood && failed_ms_ == 0 &&
-      std::min(now_ms, probe.sent_ms) >= kHeartbeatLaneLateMs) {
-    failures_ = 1;
-  }
   if (first_heard_ms_ == 0) first_heard_ms_ = now_ms;
   // One pause delays several probes, which then arrive together.
   if (lane == peer::LaneClass::kConfirm && probe.echo_ms != 0 &&

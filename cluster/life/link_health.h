@@ -67,7 +67,7 @@ class LinkHealth {
   std::uint64_t failed_ms_ = 0;       // when it last ceased to be good
   std::uint64_t faulty_ms_ = 0;       // when it last did not work
   std::uint64_t counted_ms_ = 0;      // when failures_ last rose
-  std::uint32_t failures_ = 0;        // in quick succession
+  std::uint32_t failures_ = 1;        // in quick succession; the start may hide one
   std::uint64_t first_heard_ms_ = 0;  // since it was last good; 0: not at all
   std::uint64_t heartbeat_ms_ = 0;    // when the heartbeat lane last worked
   Series pauses_;

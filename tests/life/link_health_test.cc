@@ -100,11 +100,8 @@ TEST_F(LinkHealthTest, AFlappingLinkStaysBadUntilItHasWorkedForAWhile) {
   EXPECT_TRUE(health.is_good());
 }
 
-TEST_F(LinkHealthTest, ALateFirstContactCountsAsAFailure) {
+TEST_F(LinkHealthTest, TheTimeBeforeTheFirstContactCountsAsAFailure) {
   health = {};
-  LinkProbe probe;
-  probe.sent_ms = 8000;
-  health.RecordProbe(peer::LaneClass::kConfirm, probe, now_ms);
   health.Update(is_needed, now_ms);
   Run(100);
   Flap(1, 5000);
