@@ -616,11 +616,13 @@ class LeaseLines(unittest.TestCase):
                        '{"time":"2026-12-30T12:00:02.250Z","level":"warn","message":"serving lease expired; clients are paused"}\n'
                        "2026-12-30T13:00:05.000Z WARN  this node was")
             log.set_clock(3600)
-            file.write(" declared down; disconnecting its clients and registering again\n")
+            file.write(" declared down; disconnecting its clients and registering again\n"
+                       "2026-12-30T13:00:06.000Z WARN  a peer reports that this node was declared down; disconnecting its clients\n")
             log.read()
             log.read()
         self.assertEqual([(event.kind, event.client, event.info) for event in story.history],
-                         [("lease expired", "tern-1", {"logged_at": 92.25}), ("declared down", "tern-1", {"logged_at": 95.0})])
+                         [("lease expired", "tern-1", {"logged_at": 92.25}), ("declared down", "tern-1", {"logged_at": 95.0}),
+                          ("declared down", "tern-1", {"logged_at": 96.0})])
 
 
 class Retained(unittest.TestCase):

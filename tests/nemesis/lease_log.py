@@ -5,7 +5,8 @@ import os
 import re
 import time
 
-KINDS = {b"serving lease expired": "lease expired", b"this node was declared down": "declared down"}
+KINDS = {b"serving lease expired": "lease expired", b"this node was declared down": "declared down",
+         b"a peer reports that this node was declared down": "declared down"}
 # As text or as JSON.
 _LINE = re.compile(rb'^(?:{"time":")?([\d:.T-]+)Z(?: WARN +|","level":"warn","message":")(%b)' % b"|".join(KINDS), re.MULTILINE)
 
