@@ -24,8 +24,17 @@ constexpr LivenessTerms kAfterFailure{10 * kSecond, 4 * kSecond, 2 * kSecond, 8}
 // A link may stay in use with a round trip of a second, and a canary needs several.
 constexpr LivenessTerms kAfterDegradation{30 * kSecond, 12 * kSecond, 5 * kSecond, 1500};
 
-const LivenessTerms& GetTerms(const LastingFaults& faults) {
-  return faults.DegradesLink() ? kAfterDegradation : kAfterFailure;
+// A link with shorter pauses stays in use too.
+constexpr Micros kToleratedPause = 2 * kSecond;
+
+LivenessTerms GetTerms(const LastingFaults& faults) {
+  LivenessTerms terms = faults.DegradesLink() ? kAfterDegradation : kAfterFailure;
+  for (const LinkFault& fault : faults.links) {
+    // Each of a canary's three requests may wait for a whole pause, and so may its answer.
+    if (!fault.resets && fault.outage < kToleratedPause)
+      terms.patience = std::max(terms.patience, 6 * fault.outage);
+  }
+  return terms;
 }
 
 }  // namespace
@@ -147,11 +156,10 @@ void LivenessChecker::CheckLiveness(const std::optional<LinkPattern>& pattern) {
   std::string violation = RunCanaries(faults);
   // Replicas may have moved out of the core before the faults were noticed. If they have only just
   // returned, the deadline starts anew.
-  if (!violation.empty() && lacked_quorum_at_ &&
-      now_ < *lacked_quorum_at_ + GetTerms(faults).deadline)
+  const auto counts = [&] { return !violation.empty() && HoldsEveryQuorum(is_in_core_); };
+  while (counts() && lacked_quorum_at_ && now_ < *lacked_quorum_at_ + GetTerms(faults).deadline)
     violation = RunCanaries(faults);
-  if (!violation.empty() && HoldsEveryQuorum(is_in_core_))
-    verdicts_.push_back({"G14", "no progress", std::move(violation)});
+  if (counts()) verdicts_.push_back({"G14", "no progress", std::move(violation)});
   for (const LinkFault& fault : faults.links) SetLink(fault, /*is_faulty=*/false);
   Tell(mqtt::Kind::kTrouble, "run", "repairs the lasting faults");
   Heal();
@@ -186,7 +194,7 @@ void LivenessChecker::SetLink(const LinkFault& fault, bool is_faulty) {
 }
 
 std::string LivenessChecker::RunCanaries(const LastingFaults& faults) {
-  const LivenessTerms& terms = GetTerms(faults);
+  const LivenessTerms terms = GetTerms(faults);
   const Micros start = now_;
   Tell(mqtt::Kind::kTrouble, "run", "keeps the faults").lasts = terms.deadline + terms.watched;
   const auto format_time = [start](Micros time) {
