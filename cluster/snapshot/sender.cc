@@ -42,8 +42,13 @@ void Sender::Mend(const std::string& node, raft::GroupId id, const StateMark& wa
 
 void Sender::Turn(std::uint64_t now_ms) {
   now_ms_ = now_ms;
-  under_way_ = static_cast<std::size_t>(std::count_if(
-      transfers_.begin(), transfers_.end(), [](const auto& one) { return IsUnderWay(*one); }));
+  under_way_ = 0;
+  served_.clear();
+  for (const auto& transfer : transfers_) {
+    if (!IsUnderWay(*transfer)) continue;
+    ++under_way_;
+    served_.insert(transfer->node);
+  }
   std::erase_if(transfers_, [this](const auto& one) { return !Advance(*one); });
   counters_.wanted.Set(static_cast<std::int64_t>(transfers_.size()));
 }
@@ -68,8 +73,10 @@ bool Sender::Advance(Transfer& transfer) {
   if (transfer.stage == Stage::kWaiting) {
     // Its turn comes; the core must not take that for a failure.
     Report(transfer, raft::SnapshotReport::kProgress);
-    if (under_way_ >= options_.at_once) return true;
+    // No node waits for the transfers to another, which never end if that one's disk hangs.
+    if (under_way_ >= options_.at_once && served_.contains(transfer.node)) return true;
     ++under_way_;
+    served_.insert(transfer.node);
     transfer.source = std::make_shared<Source>(host_.tables(), transfer.id, transfer.wanted,
                                                options_.frame_bytes);
     Read(transfer);

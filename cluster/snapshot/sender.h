@@ -17,6 +17,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -39,7 +40,7 @@ struct SenderCounters {
 class Sender {
  public:
   struct Options {
-    std::size_t at_once = 2;
+    std::size_t at_once = 2;  // but always one for each node
     std::size_t frame_bytes = 256 * 1024;
     std::size_t pieces_kept = 32;  // the lane's queue and its window
     std::uint64_t retry_ms = 500;
@@ -105,7 +106,8 @@ class Sender {
   std::uint64_t checkpoint_backoff_ms_ = 0;  // 0: no refusal since a snapshot was last taken
   std::uint64_t hastened_ms_ = 0;
   TransferId last_;
-  std::size_t under_way_ = 0;  // in this turn
+  std::size_t under_way_ = 0;     // in this turn
+  std::set<std::string> served_;  // the nodes that those go to
   // In the order in which they were wanted; at most one for each member of a group that leads.
   std::vector<std::unique_ptr<Transfer>> transfers_;
 };

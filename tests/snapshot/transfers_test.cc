@@ -326,6 +326,29 @@ TEST_F(SnapshotTransfers, ManyGroupsTakeTurns) {
   EXPECT_EQ(absent.host().installed().Value(), 6u);
 }
 
+TEST_F(SnapshotTransfers, AFollowerWithAHungDiskHoldsUpNoOther) {
+  ClusterOptions options = Options();
+  options.voters = 5;
+  options.sender.at_once = 1;
+  Begin(options);
+  Change(1, 0, 100);
+  Node& hung = cluster_->node(cluster_->Leader(1)->number() % 5 + 1);
+  Node& healthy = cluster_->node(hung.number() % 5 + 1);
+  for (Node* const node : {&hung, &healthy}) node->Crash(MemoryFiles::Survivors::kAll, 1);
+  Change(1, 50, 300);
+  WaitForCompaction(1);
+
+  hung.Start(cluster_->Founders());
+  hung.SetIoGate([] { return false; });
+  ASSERT_TRUE(cluster_->Until([&] { return hung.transfers().received().under_way.Value() == 1; }));
+  healthy.Start(cluster_->Founders());
+  EXPECT_TRUE(cluster_->Until([&] { return healthy.host().installed().Value() == 1; }));
+  EXPECT_EQ(hung.host().installed().Value(), 0U);
+
+  hung.SetIoGate(nullptr);
+  EXPECT_TRUE(cluster_->Agree(1));
+}
+
 TEST_F(SnapshotTransfers, AnEmptyStateIsOneToo) {
   Begin(Options());
   Change(1, 0, 20);
