@@ -20,7 +20,13 @@ Leader::Leader(const Options& options, const Directory& directory, NodeId self, 
       directory_(directory),
       self_(self),
       duties_(duties),
-      grantor_(options.lease, directory.nodes(), now_ms) {}
+      grantor_(options.lease, directory.nodes(), now_ms) {
+  // The election has used up part of their grace, and of the deadline of G14.
+  for (const auto& [id, node] : directory.nodes().all()) {
+    if (node.life == Node::Life::kJoining)
+      Of(id, node.incarnation).grace_end_ms = now_ms + kJoinGraceMs / 2;
+  }
+}
 
 Leader::Known& Leader::Of(NodeId node, Incarnation incarnation) {
   Known& known = known_[node];
@@ -41,9 +47,9 @@ void Leader::OnQuestion(const LeaseQuestion& question, std::uint64_t now_ms) {
     links_.Report(question.node, question.unreachable, now_ms);
     CountApplied();
     // This refusal is not final, so a link that returns before the lease ends costs nothing.
-    if (!known.first_asked_ms) known.first_asked_ms = now_ms;
+    if (!known.grace_end_ms) known.grace_end_ms = now_ms + kJoinGraceMs;
     const bool is_up = directory_.nodes().Find(question.node)->life == Node::Life::kUp;
-    if (IsExcluded(question.node) && (is_up || now_ms >= *known.first_asked_ms + kJoinGraceMs))
+    if (IsExcluded(question.node) && (is_up || now_ms >= *known.grace_end_ms))
       refusal = LeaseRefusal::kNotLinked;
   }
   if (refusal != LeaseRefusal::kNone) {

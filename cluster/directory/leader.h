@@ -103,7 +103,7 @@ class Leader {
     // there; where its NodeUp will stand.
     std::optional<raft::LogIndex> must_apply;
     std::optional<raft::LogIndex> up_at;
-    std::optional<std::uint64_t> first_asked_ms;
+    std::optional<std::uint64_t> grace_end_ms;
   };
 
   Known& Of(NodeId node, Incarnation incarnation);

@@ -299,6 +299,21 @@ TEST_F(DirectoryLeader, AJoiningNodeOutsideTheServingSetGoesAndRegistersOnlyFrom
   EXPECT_FALSE(leader->DefersRegistration(process));
 }
 
+TEST_F(DirectoryLeader, ANewLeaderGivesAJoiningNodeLessTime) {
+  Commit(DownEntry{NodeId(2), Incarnation(1), DownEntry::Why::kLease});
+  Commit(RegisterEntry{{names[1], Disk(2), "host:1", {1, 2}, FormatVersion(1)}});
+  Elect();
+  leader->SetServingSet(NodeSet(0b101));
+  for (int step = 0; step < 45; ++step) {
+    if (step == 30) {
+      EXPECT_EQ(LifeOf(2), Life::kJoining);
+    }
+    leader->OnQuestion(Question(NodeId(2), Incarnation(2)), now_ms);
+    Run(100, {NodeId(1), NodeId(3)});
+  }
+  EXPECT_EQ(LifeOf(2), Life::kDown);
+}
+
 // Rule 5: what every up node has applied, and no less because somebody is new.
 TEST_F(DirectoryLeader, AllAppliedIsTheLowestOfThoseThatAreUp) {
   Run(500, all);
