@@ -156,6 +156,8 @@ class RetainedTest(BridgeCase):
         for name in ("same", "queued", "changed"):
             self.publish(remote, f"in/{name}", b"1", retain=True)
         self.connect(local, "$stream/s@earliest", qos=1).read_payloads(3)
+        # These follow the bridge's acknowledgements, without which Mosquitto would repeat the readings.
+        self.assert_carries(local, remote, "out/flush")
         local.stop()
         self.publish(remote, "in/queued", b"1", b"1", b"2", retain=True)
         self.publish(remote, "in/changed", b"3", qos=0, retain=True)
