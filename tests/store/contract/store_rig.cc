@@ -130,12 +130,19 @@ void StoreRig::Pass(std::int64_t milliseconds) {
   }
 }
 
-std::map<std::string, std::string> StoreRig::Retained() {
+std::map<std::string, std::string> StoreRig::Retained(std::string_view filter) {
+  // With a floor above all writes, no page waits for live copies, so the clock can stand still.
+  session::RetainedFloor floor;
+  for (std::uint16_t shard = 0; shard < 64; ++shard) floor.push_back({UINT64_MAX, 0, 0, shard});
   retained_.clear();
   next_page_ = "";
   while (next_page_) {
     const std::string cursor = *next_page_;
-    store().ScanRetained(ConnectionHandle(0, 0, 1), 1, "#", cursor, 100, {});
+    store().ScanRetained(ConnectionHandle(0, 0, 1), 1, filter, cursor, 100, floor);
+    if (next_page_ == cursor) {
+      ADD_FAILURE() << "a scan of retained messages was not answered";
+      break;
+    }
   }
   return retained_;
 }

@@ -94,7 +94,7 @@ class StoreRig final : public session::StoreEvents {
     return std::exchange(seen_[connection].deliveries, {});
   }
   // All retained messages: topic, payload.
-  std::map<std::string, std::string> Retained();
+  std::map<std::string, std::string> Retained(std::string_view filter = "#");
   // What the last page of a scan had.
   std::map<std::string, std::string> TakeRetainedPage() { return std::exchange(retained_, {}); }
   // Takes and acknowledges everything there is and that follows; returns the payloads.

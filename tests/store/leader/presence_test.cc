@@ -56,8 +56,7 @@ class PresenceRig {
   }
   std::map<std::string, std::string> ReadRetained() {
     Settle();
-    rig.store().ScanRetained(ConnectionHandle(0, 0, 1), 1, "$events/#", "", 100, {});
-    return rig.TakeRetainedPage();
+    return rig.Retained("$events/#");
   }
   LedStore& led() { return static_cast<LedStore&>(rig.tested()); }
 

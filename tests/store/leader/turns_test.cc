@@ -157,10 +157,7 @@ TEST(StoreTurns, ARetainedMessageOfQos0IsSeenAtOnceAndNotOvertaken_G7) {
   };
   set("older", QoS::k1);
   set("newer", QoS::k0);
-  const auto seen = [&] {
-    rig.store().ScanRetained(ConnectionHandle(0, 0, 1), 1, "t", "", 10, {});
-    return rig.TakeRetainedPage();
-  };
+  const auto seen = [&] { return rig.Retained("t"); };
   EXPECT_EQ(seen()["t"], "newer") << "before anything is applied";
   Led(rig).Settle();
   EXPECT_EQ(seen()["t"], "newer") << "after the older one is applied";
