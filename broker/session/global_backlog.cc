@@ -11,8 +11,8 @@ constexpr std::uint64_t kChargeBacklogMs = 50;
 
 }  // namespace
 
-void GlobalBacklog::Add(std::string_view topic, const tenancy::Amount& change) {
-  tenants_.Add(topic, change);
+void GlobalBacklog::Add(std::string_view tenant, std::uint64_t change) {
+  tenants_.AddToTenant(tenant, {.bytes = change});
   // The timer runs for as long as anything waits.
   if (timer_.armed()) return;
   if (sessions_.store().GetLedger() != nullptr)

@@ -20,7 +20,8 @@ class GlobalBacklog final : private net::TimerOwner {
  public:
   explicit GlobalBacklog(Sessions& sessions) : sessions_(sessions) {}
 
-  void Add(std::string_view topic, const tenancy::Amount& change);
+  // `change` is in bytes, modulo 2^64.
+  void Add(std::string_view tenant, std::uint64_t change);
   [[nodiscard]] bool ExceedsShare(std::string_view tenant) const;
 
  private:

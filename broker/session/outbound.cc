@@ -58,7 +58,7 @@ Outbound::~Outbound() {
   counters.inflight.Add(-static_cast<std::int64_t>(outstanding()));
   if (state_->queue == nullptr) return;
   const auto& queue = *state_->queue;
-  for (const Queued& each : queue) Charge(each, -tenancy::Amount{1, each.message->cost()});
+  for (const Queued& each : queue) Credit(each, tenancy::Departure::kDropped);
   counters.queued.Add(-static_cast<std::int64_t>(queue.size()));
   counters.queued_bytes.Add(-static_cast<std::int64_t>(state_->queued_bytes));
   if (!durable_) {
@@ -291,7 +291,7 @@ void Outbound::Pump() {
     if (window_full) state_->window.OnBacklog();
     const std::optional<std::size_t> next = window_full ? FindWaitingQos0() : 0;
     if (!next) return;
-    Queued queued = Pop(*next);
+    Queued queued = Pop(*next, tenancy::Departure::kServed);
     if (queued.is_release) {
       WriteRelease(queued.sequence);
       continue;
@@ -559,7 +559,7 @@ void Outbound::Push(Queued queued, std::size_t ahead_of) {
   sessions_.counters().queued_bytes.Add(static_cast<std::int64_t>(cost));
   if (state_->queue == nullptr) state_->queue = std::make_unique<Queue>();
   owner().WatchMemory();
-  Charge(queued, {1, cost});
+  Charge(queued);
   if (sessions_.tracer().on() && !queued.is_release) [[unlikely]]
     Trace(TraceStep::kQueued, queued);
   auto& queue = *state_->queue;
@@ -567,9 +567,10 @@ void Outbound::Push(Queued queued, std::size_t ahead_of) {
   queue.insert(queue.end() - static_cast<std::ptrdiff_t>(ahead_of), std::move(queued));
 }
 
-Outbound::Queued Outbound::Pop(std::size_t position) {
+Outbound::Queued Outbound::Pop(std::size_t position, tenancy::Departure departure) {
   const auto at = state_->queue->begin() + static_cast<std::ptrdiff_t>(position);
   Queued queued = std::move(*at);
+  Uncount(queued, departure);
   if (position == 0) {
     state_->queue->pop_front();
   } else {
@@ -578,18 +579,17 @@ Outbound::Queued Outbound::Pop(std::size_t position) {
   if (state_->queue->empty()) state_->queue.reset();
   if (state_->held > this->queued()) --state_->held;  // dropped as the oldest
   if (this->queued() > 3) (*state_->queue)[3].message.Prefetch();
-  Uncount(queued);
   return queued;
 }
 
-void Outbound::Uncount(const Queued& queued) {
+void Outbound::Uncount(const Queued& queued, tenancy::Departure departure) {
   const std::size_t cost = queued.message->cost();
   state_->queued_bytes -= cost;
   if (queued.live_qos0) {
     --state_->waiting_qos0;
     state_->waiting_qos0_bytes -= static_cast<std::uint32_t>(cost);
   }
-  Charge(queued, -tenancy::Amount{1, cost});
+  Credit(queued, departure);
   sessions_.counters().queued.Add(-1);
   sessions_.counters().queued_bytes.Add(-static_cast<std::int64_t>(cost));
 }
@@ -607,7 +607,7 @@ void Outbound::RemoveExpired() {
       return false;
     }
     if (is_held) --state_->held;
-    Uncount(waiting);
+    Uncount(waiting, tenancy::Departure::kDropped);
     Drop(DropReason::kExpired, waiting.message->view(), waiting.publisher);
     return true;
   });
@@ -635,7 +635,7 @@ bool Outbound::MakeRoom(std::string_view topic, std::size_t cost) {
       ++position;
       continue;
     }
-    const Queued oldest = Pop(position);
+    const Queued oldest = Pop(position, tenancy::Departure::kDropped);
     Drop(DropReason::kQueueFull, oldest.message->view(), oldest.publisher);
   }
   return settings.max_queued_messages > 0;

@@ -29,6 +29,7 @@
 #include "broker/session/stream_subscriptions.h"
 #include "broker/session/topic_aliases.h"
 #include "broker/session/trace.h"
+#include "broker/tenancy/usage/fair_backlog.h"
 
 namespace tern::session {
 
@@ -178,6 +179,7 @@ class Outbound {
     // Of a global client.
     tenancy::Holdings tenants;
     tenancy::Holdings tenants_qos0;
+    tenancy::FairBacklog<std::string> backlog;  // of an ephemeral one, without live QoS 0
   };
   struct InflightOwed {
     std::uint64_t sequence;
@@ -245,15 +247,19 @@ class Outbound {
   void Enqueue(Publication& publication, const Grant& grant);
   // `ahead_of`: how many messages at the back of the queue stay behind it.
   void Push(Queued queued, std::size_t ahead_of = 0);
-  Queued Pop(std::size_t position = 0);
-  void Uncount(const Queued& queued);
+  Queued Pop(std::size_t position, tenancy::Departure departure);
+  void Uncount(const Queued& queued, tenancy::Departure departure);
   [[nodiscard]] bool IsQueueFull(std::string_view payer, std::size_t cost) const;
   [[nodiscard]] bool MakeRoom(std::string_view topic, std::size_t cost);
   // The topic's tenant, if the client is global (outbound_tenants.cc). Each payer has the queue's
   // limits to itself, and so has the empty one.
   [[nodiscard]] std::string_view FindPayer(std::string_view topic) const;
   [[nodiscard]] tenancy::Amount CountQueued(std::string_view payer, bool is_live_qos0) const;
-  void Charge(const Queued& queued, const tenancy::Amount& change);
+  // These require the queue.
+  void Charge(const Queued& queued);
+  void Credit(const Queued& queued, tenancy::Departure departure);
+  // Returns the tenant that the GlobalBacklog counts it for, if any.
+  std::string_view CountForTenant(const Queued& queued, const tenancy::Amount& change);
   void RemoveExpired();
   void ForgetOwed(std::uint64_t sequence);
   void Finish(std::uint64_t sequence, mqtt::Reason reason);

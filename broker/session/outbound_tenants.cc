@@ -47,13 +47,31 @@ std::string_view Outbound::FindPayer(std::string_view topic) const {
   return tenancy::SplitTopic(topic).tenant;
 }
 
-void Outbound::Charge(const Queued& queued, const tenancy::Amount& change) {
+std::string_view Outbound::CountForTenant(const Queued& queued, const tenancy::Amount& change) {
   const std::string_view topic = queued.message->view().topic;
-  if (mount_ != nullptr || !tenancy::HasPrefix(topic)) return;
-  if (!idle()) {
-    (queued.live_qos0 ? state_->queue->tenants_qos0 : state_->queue->tenants).Add(topic, change);
-  }
-  if (!durable_ && !queued.live_qos0) sessions_.global_backlog().Add(topic, change);
+  if (mount_ != nullptr || !tenancy::HasPrefix(topic)) return {};
+  const std::string_view tenant = tenancy::SplitTopic(topic).tenant;
+  Queue& queue = *state_->queue;
+  (queued.live_qos0 ? queue.tenants_qos0 : queue.tenants).AddToTenant(tenant, change);
+  return durable_ || queued.live_qos0 ? std::string_view() : tenant;
+}
+
+void Outbound::Charge(const Queued& queued) {
+  const std::uint64_t cost = queued.message->cost();
+  const std::string_view tenant = CountForTenant(queued, {1, cost});
+  if (tenant.empty()) return;
+  state_->queue->backlog.Add(tenant, cost);
+  sessions_.global_backlog().Add(tenant, cost);
+}
+
+void Outbound::Credit(const Queued& queued, tenancy::Departure departure) {
+  const std::uint64_t cost = queued.message->cost();
+  const std::string_view tenant = CountForTenant(queued, -tenancy::Amount{1, cost});
+  if (tenant.empty()) return;
+  state_->queue->backlog.Remove(tenant, cost, departure,
+                                [this](std::string_view payer, std::uint64_t part) {
+                                  sessions_.global_backlog().Add(payer, -part);
+                                });
 }
 
 tenancy::Amount Outbound::CountQueued(std::string_view payer, bool is_live_qos0) const {

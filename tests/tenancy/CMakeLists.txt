@@ -5,6 +5,7 @@ tern_test(quotas
     ../store/state/likely_entry.cc
     ../store/state/table_rig.cc
     client_quotas_test.cc
+    fair_backlog_test.cc
     ledger_test.cc
     shares_test.cc
     tenant_counts_test.cc)

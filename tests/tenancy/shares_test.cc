@@ -86,9 +86,9 @@ class TenantShares : public testing::Test {
                 ElementsAre(testing::Pair("loud", resource)));
   }
   void DefineGlobal(bool is_queue, std::uint64_t max_age_ms = streams::kNever,
-                    std::uint32_t partitions = 1) {
+                    std::uint32_t partitions = 1, std::uint64_t max_bytes = 100'000) {
     using Role = streams::Stream::Role;
-    const streams::Retention retention{max_age_ms, 100'000};
+    const streams::Retention retention{max_age_ms, max_bytes};
     streams::Definitions defined{.last_id = 2};
     defined.streams[1] = {
         1,         "all",   is_queue ? Role::kOfQueue : Role::kPlain, 1, 0, 0, {"$tenant/+/t/#"},
@@ -255,6 +255,53 @@ TEST_F(TenantShares, CopiesForACleanGlobalClientCountAndStayWithinTheShareOfMemo
   Publish("quiet", 3, 20'000);
   EXPECT_THAT(Drain(backend, "$tenant/quiet/"), SizeIs(3));
   EXPECT_EQ(GetStored("clients"), 0U);
+}
+
+TEST_F(TenantShares, ABurstPaysForWhatWaitsBehindItAtALaggingBackEnd) {
+  for (const std::string kind : {"clean", "durable", "queue"}) {
+    SCOPED_TRACE(kind);
+    Start(200'000, 10'000);
+    if (kind == "queue") DefineGlobal(/*is_queue=*/true, streams::kNever, 1, 300'000);
+    Peer& backend =
+        Join("", "backend", kind == "queue" ? "$queue/all" : "$tenant/+/t/#", kind == "durable");
+    EXPECT_LT(Publish("loud", 220, 1000), 220);
+    int accepted = 0;
+    int arrived = 0;
+    for (int round = 0; round < 120; ++round) {
+      for (int i = 0; i < 3; ++i) {
+        const auto some = backend.TakePublishes();
+        ASSERT_THAT(some, SizeIs(1));
+        arrived += some[0].topic.starts_with("$tenant/quiet/") ? 1 : 0;
+        backend.Acknowledge(some);
+        Pass(1);
+      }
+      accepted += Publish("quiet", 1, 1000);
+      Publish("loud", 3, 1000);
+    }
+    EXPECT_EQ(accepted, 120);
+    const int waiting = accepted - arrived;
+    EXPECT_GT(waiting, 40);  // four times its quota
+
+    // While the back end stands still, each pays for what it adds.
+    const int added = Publish("quiet", 20, 1000);
+    EXPECT_THAT(added, testing::AllOf(testing::Gt(5), testing::Lt(13)));
+    EXPECT_THAT(Drain(backend, "$tenant/quiet/"), SizeIs(waiting + added));
+    EXPECT_EQ(GetStored("clients") + GetStored("global_copies"), 0U);
+    EXPECT_EQ(Publish("quiet", 1, 1000), 1);
+  }
+}
+
+TEST_F(TenantShares, NobodyPaysForAnotherTenantsStuckJobs) {
+  Start();
+  DefineGlobal(/*is_queue=*/true);
+  for (int i = 0; i < 10; ++i) Join("", "stuck" + std::to_string(i), "$queue/all");
+  Publish("quiet", 10, 1000);
+  Peer& worker = Join("", "worker", "$queue/all");
+  for (int i = 0; i < 10; ++i) {
+    Publish("loud", 3, 1000);
+    EXPECT_THAT(Drain(worker), SizeIs(3));
+  }
+  EXPECT_EQ(GetStored("global_copies"), 0U);
 }
 
 TEST_F(TenantShares, ASmallTenantGetsIntoAGlobalSessionThatIsFull) {

@@ -1,4 +1,5 @@
-// A shard's counts per tenant equal a recount, after any entry and after a reload.
+// A shard's counts per tenant equal a recount, after any entry and after a reload. Between reloads,
+// tenants may pay for each other's copies in global sessions, so only their sum is known.
 
 #include <gtest/gtest.h>
 
@@ -40,6 +41,11 @@ tenancy::ShardUsage RecountTenant(Shard& shard, std::string_view tenant) {
   return usage;
 }
 
+tenancy::ShardUsage RemoveCopies(tenancy::ShardUsage usage) {
+  usage.bytes -= std::exchange(usage.global_bytes, 0);
+  return usage;
+}
+
 TEST(TenantSpans, BoundEverySuffixWithinAQuarterInFewSpans) {
   TenantSpans spans;
   std::vector<std::uint64_t> before{0};
@@ -77,18 +83,25 @@ TEST(TenantCounts, EqualARecount) {
       shard->Checkpoint(batch);
       batch.SetState({step, 1, {}});
       ASSERT_TRUE(tables.engine().Commit(std::move(batch)).ok());
-      const tenancy::ShardUsage stored = shard->tenant_counts().Get("a");
+      const tenancy::ShardUsage stored = RecountTenant(*shard, "a");
       shard = std::make_unique<Shard>(limits);
       ASSERT_TRUE(shard->Load(tables.engine(), kId, /*with_messages=*/step % 500 == 0).ok());
       shard->LetGo(0);
       ASSERT_EQ(shard->tenant_counts().Get("a"), stored);
+      for (auto& [tenant, previous] : before) previous = shard->tenant_counts().Get(tenant);
     }
+    std::uint64_t charged = 0;
+    std::uint64_t held = 0;
     for (auto& [tenant, previous] : before) {
       const tenancy::ShardUsage usage = shard->tenant_counts().Get(tenant);
-      ASSERT_EQ(usage, RecountTenant(*shard, tenant)) << step;
+      const tenancy::ShardUsage recounted = RecountTenant(*shard, tenant);
+      ASSERT_EQ(RemoveCopies(usage), RemoveCopies(recounted)) << step;
+      charged += usage.global_bytes;
+      held += recounted.global_bytes;
       ASSERT_TRUE(std::exchange(previous, usage) == usage || changes.contains(tenant)) << step;
       if (usage.subscriptions != 0 && usage.global_bytes != 0) ++steps_with_all_figures;
     }
+    ASSERT_EQ(charged, held) << step;
   }
   EXPECT_GT(steps_with_all_figures, 1000);
 }

@@ -94,13 +94,6 @@ class Warnings(OperatorCase):
         self.assertIn("but the nodes have 1GiB", self.ctl("tenant add beta --max-sessions 2_000_000"))
         self.assertNotIn("memory", self.ctl("tenant set beta --max-sessions unlimited --publish-bytes-rate 5MiB/s"))
 
-    def test_a_global_queue_that_is_larger_than_a_quota_is_reported(self):
-        self.start({"tenants": [{"name": "acme", "max_stored_bytes": "8MiB"}, {"name": "beta"}]})
-        words = "can fill another's quota"
-        self.assertNotIn(words, self.ctl("queue add fits $tenant/+/a --max-bytes 8MiB"))
-        self.assertIn("at most 8MiB", self.ctl("queue add large $tenant/+/b --max-bytes 9MiB"))
-        self.assertEqual(self.ctl("tenant add small --max-stored-bytes 4MiB").count(words), 2)
-
 
 class Diagnosis(OperatorCase):
     def test_a_tenant_at_its_quotas_is_listed_and_explained(self):

@@ -110,8 +110,8 @@ Outcome DefinitionService::Change(const Edit& edit, std::chrono::seconds patienc
         [this] { return ReadCatalog()->definitions().revision; });
     if (!outcome.done()) return outcome;
   }
-  changed.warnings =
-      FindDefinitionWarnings(user_calls_, before->definitions(), after, ReadStoredQuotas(node_));
+  changed.warnings = FindDefinitionWarnings(user_calls_, before->definitions(), after,
+                                            node_.store().shared().ledger.stored_quota_sum());
   for (const std::string& warning : changed.warnings) log::Warn(warning);
   return AwaitQueueStarts(before->definitions().last_id, after.last_id);
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "broker/admin/calls/ask.h"
-#include "broker/config/quantity.h"
 #include "broker/tenancy/names.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
@@ -36,46 +35,19 @@ bool ServesAllTenants(const streams::Stream& stream) {
 
 }  // namespace
 
-StoredQuotas ReadStoredQuotas(NodeCalls& node) {
-  const auto accounts = node.GetAccounts();
-  tenancy::Ledger& ledger = node.store().shared().ledger;
-  ledger.UseAccounts(*accounts);
-  StoredQuotas quotas{.sum = ledger.stored_quota_sum()};
-  std::size_t count = 0;
-  accounts->tenants.VisitAfter({}, [&](const tenancy::Tenant& tenant) {
-    if (tenant.state == tenancy::State::kDeleting) return true;
-    ++count;
-    if (const std::uint64_t bytes = tenant.quotas.max_stored_bytes; bytes != 0)
-      quotas.smallest = std::min(quotas.smallest, bytes);
-    return true;
-  });
-  if (count < 2) quotas.smallest = UINT64_MAX;
-  return quotas;
-}
-
-std::string ExplainUnfitStream(const streams::Stream& stream, const StoredQuotas& quotas) {
-  if (!ServesAllTenants(stream)) return {};
-  if (!stream.refuses_when_full && quotas.sum > stream.retention.max_bytes) {
-    return "the tenants' max_stored_bytes add up to more than the max_bytes of " + stream.name +
-           ", so one tenant can displace the others' messages; lower the quotas or enlarge it";
+std::string ExplainUndersizedStream(const streams::Stream& stream, std::uint64_t stored_quota_sum) {
+  if (!ServesAllTenants(stream) || stream.refuses_when_full ||
+      stored_quota_sum <= stream.retention.max_bytes) {
+    return {};
   }
-  // Jobs are served in order. In a queue that fits every quota, the largest backlog reaches its
-  // share before those behind it can fill their tenants.
-  if (stream.role == streams::Stream::Role::kOfQueue &&
-      stream.retention.max_bytes > quotas.smallest) {
-    return "the max_bytes of " + stream.name +
-           " is above a tenant's max_stored_bytes, so messages that wait behind one tenant's burst "
-           "can fill another's quota; raise that quota, or use full: refuse and max_bytes of at "
-           "most " +
-           config::FormatRoundedSize(quotas.smallest);
-  }
-  return {};
+  return "the tenants' max_stored_bytes add up to more than the max_bytes of " + stream.name +
+         ", so one tenant can displace the others' messages; lower the quotas or enlarge it";
 }
 
 std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
                                                 const streams::Definitions& before,
                                                 const streams::Definitions& after,
-                                                const StoredQuotas& quotas) {
+                                                std::uint64_t stored_quota_sum) {
   const auto deadline = ScanClock::now() + kPatience;
   const auto probe_subscriptions = [&](const std::string& filter, const auto& is_affected) {
     return ProbeList<v1::ListSubscriptionsRequest, v1::ListSubscriptionsResponse>(
@@ -115,7 +87,7 @@ std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
     const auto old = before.streams.find(id);
     if (!ServesAllTenants(stream) || (old != before.streams.end() && old->second == stream))
       continue;
-    if (std::string text = ExplainUnfitStream(stream, quotas); !text.empty()) {
+    if (std::string text = ExplainUndersizedStream(stream, stored_quota_sum); !text.empty()) {
       warnings.push_back(std::move(text));
     }
     if (stream.role != streams::Stream::Role::kPlain) continue;

@@ -96,9 +96,10 @@ std::vector<std::string> TenantService::ListOvercommitments() const {
   }
   std::vector<std::string> warnings = config::ListOvercommitments(
       settings_, quotas, other_stream_bytes, definitions_.ReadCapacities());
-  const StoredQuotas stored = ReadStoredQuotas(node_);
+  tenancy::Ledger& ledger = node_.store().shared().ledger;
+  ledger.UseAccounts(*all);
   for (const auto& [id, stream] : catalog->definitions().streams) {
-    std::string text = ExplainUnfitStream(stream, stored);
+    std::string text = ExplainUndersizedStream(stream, ledger.stored_quota_sum());
     if (!text.empty()) warnings.push_back(std::move(text));
   }
   return warnings;

@@ -1,6 +1,7 @@
 #include "broker/store/leader/job_table.h"
 
 #include <algorithm>
+#include <iterator>
 
 namespace tern::replica {
 namespace {
@@ -23,7 +24,7 @@ void JobTable::Add(const streams::Record& record, std::uint32_t failures, bool i
       jobs_.emplace_hint(jobs_.end(), offset,
                          Job{offset, topic, record.GetTimeUs(), record.expires_at_ms,
                              static_cast<std::uint32_t>(record.encoded.size()), failures});
-  tenants_.Add(topic->first, {1, added->second.bytes});
+  unreached_.Add(topic->first, {1, added->second.bytes});
   if (!is_behind) Move(added->second, Stage::kReady);
 }
 
@@ -33,7 +34,7 @@ void JobTable::Erase(std::uint64_t offset) {
   Job& job = found->second;
   Move(job, Stage::kClosing);
   if (job.successor != streams::kNever) Move(Get(job.successor), Stage::kReady);
-  tenants_.Add(job.topic->first, -tenancy::Amount{1, job.bytes});
+  reached_.Add(job.topic->first, -tenancy::Amount{1, job.bytes});
   if (--job.topic->second.jobs == 0) {
     topic_bytes_ -= job.topic->first.size();
     topics_.erase(job.topic);
@@ -46,6 +47,9 @@ void JobTable::EraseBefore(std::uint64_t offset) {
 }
 
 void JobTable::Move(Job& job, Stage stage, std::int64_t due_ms, Offsets* holder) {
+  if (stage != Stage::kReady && !job.is_reached && unreached_.total().messages != 0) {
+    ReachUpTo(job.offset);
+  }
   if (job.stage == Stage::kReady) ready_.erase(job.offset);
   if (job.stage == Stage::kHeld || job.stage == Stage::kPaused)
     due_.erase({job.due_ms, job.offset});
@@ -62,6 +66,18 @@ void JobTable::Move(Job& job, Stage stage, std::int64_t due_ms, Offsets* holder)
     due_.insert(due_.end(), {due_ms, job.offset});
   if (stage == Stage::kPaused) ++paused_;
   if (holder != nullptr) holder->insert(holder->end(), job.offset);
+}
+
+void JobTable::ReachUpTo(std::uint64_t offset) {
+  const std::uint64_t before = unreached_.total().bytes;
+  for (auto at = std::make_reverse_iterator(jobs_.upper_bound(offset));
+       at != jobs_.rend() && !at->second.is_reached; ++at) {
+    Job& job = at->second;
+    job.is_reached = true;
+    unreached_.Add(job.topic->first, -tenancy::Amount{1, job.bytes});
+    reached_.Add(job.topic->first, {1, job.bytes});
+  }
+  reached_bytes_ += before - unreached_.total().bytes;
 }
 
 JobTable::Job* JobTable::Find(std::uint64_t offset) {

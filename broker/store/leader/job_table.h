@@ -44,6 +44,7 @@ class JobTable {
     std::uint32_t failures;
     Stage stage = Stage::kBehind;
     bool runs_alone = false;
+    bool is_reached = false;
     std::int64_t due_ms = 0;
     Offsets* holder = nullptr;                  // the jobs of its member
     std::uint64_t last_connection = 0;          // of its last member
@@ -69,14 +70,23 @@ class JobTable {
     return std::exchange(lowest_ready_, streams::kNever);
   }
   [[nodiscard]] std::uint32_t paused() const { return paused_; }
-  [[nodiscard]] const tenancy::Holdings& tenants() const { return tenants_; }
+  // Tenants' jobs. A job is reached once it or a later one has been given out or closed. Only the
+  // others are known to wait for nothing but their turn.
+  [[nodiscard]] const tenancy::Holdings& reached() const { return reached_; }
+  [[nodiscard]] const tenancy::Holdings& unreached() const { return unreached_; }
+  // Of all tenants' jobs that were ever reached.
+  [[nodiscard]] std::uint64_t reached_bytes() const { return reached_bytes_; }
   // How many more jobs it takes.
   [[nodiscard]] std::size_t GetRoom() const;
 
  private:
+  void ReachUpTo(std::uint64_t offset);
+
   absl::btree_map<std::uint64_t, Job> jobs_;
   Topics topics_;
-  tenancy::Holdings tenants_;
+  tenancy::Holdings reached_;
+  tenancy::Holdings unreached_;
+  std::uint64_t reached_bytes_ = 0;
   std::size_t topic_bytes_ = 0;
   Offsets ready_;
   absl::btree_set<std::pair<std::int64_t, std::uint64_t>> due_;

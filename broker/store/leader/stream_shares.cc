@@ -6,6 +6,14 @@
 #include "broker/tenancy/usage/share.h"
 
 namespace tern::replica {
+namespace {
+
+std::uint64_t Scale(std::uint64_t bytes, std::uint64_t numerator, std::uint64_t denominator) {
+  __extension__ using Product = unsigned __int128;
+  return static_cast<std::uint64_t>(Product{bytes} * numerator / denominator);
+}
+
+}  // namespace
 
 std::int64_t StreamShares::Run() {
   const streams::Catalog& catalog = *context_.node.catalog;
@@ -53,6 +61,7 @@ std::uint64_t StreamShares::ComputeProgress(streams::PartitionKey key) const {
     const WorkQueue& queue = queues_.at({id, key.partition});
     mix(queue.GetNextOffset());
     mix(queue.jobs().all().size());
+    mix(queue.GetServedBytes());
   }
   return progress;
 }
@@ -68,32 +77,91 @@ void StreamShares::Count(const streams::Stream& stream, streams::PartitionKey ke
   const bool needs_all =
       (charges_history && holds_all_quotas) ||
       (stream.refuses_when_full && context_.node.catalog->ListConsumers(key.id).empty());
-  Backlog backlog = CountBacklog(key);
+  Backlog backlog = CountBacklog(key, partition);
   Bytes charged;
+  for (const auto& [tenant, needed] : backlog) {
+    if (needed.at_least != 0) charged.emplace_hint(charged.end(), tenant, needed.at_least);
+  }
+  if (needs_all) backlog.clear();
   for (const auto& [tenant, spans] : state.tenant_spans().at(key)) {
     const TenantSpans::Bounds all = spans.SumFrom(state.GetLog(key).first().offset);
-    TenantSpans::Bounds& needed = backlog[tenant];
-    const std::uint64_t bytes = std::max(needed.at_least, charges_history ? all.at_least : 0);
-    if (bytes != 0) charged.emplace_hint(charged.end(), tenant, bytes);
-    if (needs_all) needed = all;
+    if (charges_history && all.at_least != 0) {
+      charged[tenant] = std::max(charged[tenant], all.at_least);
+    }
+    if (needs_all) backlog[tenant] = all;
   }
   Charge(partition, std::move(charged));
   if (!stream.refuses_when_full && !holds_all_quotas) backlog.clear();
   Divide(backlog, stream.retention.max_bytes / stream.partitions, key, partition);
 }
 
-StreamShares::Backlog StreamShares::CountBacklog(streams::PartitionKey key) const {
+StreamShares::Bytes StreamShares::TakeArrivals(streams::PartitionKey key,
+                                               Partition& partition) const {
+  Bytes before = std::exchange(partition.added, {});
+  Bytes arrivals;
+  for (const auto& [tenant, spans] : context_.state->streams().tenant_spans().at(key)) {
+    const std::uint64_t added = spans.added_bytes();
+    partition.added.emplace_hint(partition.added.end(), tenant, added);
+    // The count starts anew after the tenant's last record is trimmed.
+    arrivals[tenant] = added >= before[tenant] ? added - before[tenant] : added;
+  }
+  return arrivals;
+}
+
+StreamShares::Backlog StreamShares::CountBacklog(streams::PartitionKey key,
+                                                 Partition& partition) const {
+  const Bytes arrivals = TakeArrivals(key, partition);
+  std::map<streams::Id, Consumer> known = std::exchange(partition.consumers, {});
   Backlog backlog;
   for (const streams::Id id : context_.node.catalog->ListConsumers(key.id)) {
-    const WorkQueue& queue = queues_.at({id, key.partition});
-    const std::uint64_t next_offset = queue.GetNextOffset();
-    for (const auto& [tenant, spans] : context_.state->streams().tenant_spans().at(key)) {
-      const std::uint64_t open = queue.jobs().tenants().Get(tenant).bytes;
-      const TenantSpans::Bounds rest = spans.SumFrom(next_offset);
-      TenantSpans::Bounds& most = backlog[tenant];
-      most = {std::max(most.at_least, open + rest.at_least),
-              std::max(most.at_most, open + rest.at_most)};
+    Consumer& consumer = partition.consumers[id];
+    if (const auto found = known.find(id); found != known.end()) {
+      consumer = std::move(found->second);
+      for (const auto& [tenant, bytes] : arrivals) consumer.waiting.Add(tenant, bytes);
     }
+    for (const auto& [tenant, bytes] : Advance(consumer, queues_.at({id, key.partition}),
+                                               context_.state->streams().tenant_spans().at(key))) {
+      TenantSpans::Bounds& most = backlog[tenant];
+      most = {std::max(most.at_least, bytes.at_least), std::max(most.at_most, bytes.at_most)};
+    }
+  }
+  return backlog;
+}
+
+// Invariant: the consumer's charges add up to what it has not reached, within the bounds of the
+// spans. That also covers what GetServedBytes() misses: trimming, a filter, a seek, a new leader.
+StreamShares::Backlog StreamShares::Advance(Consumer& consumer, const WorkQueue& queue,
+                                            const StreamState::SpansByTenant& tenants) {
+  const std::uint64_t next_offset = queue.GetNextOffset();
+  std::vector<std::pair<std::string_view, std::uint64_t>> unreached;
+  TenantSpans::Bounds sum;
+  for (const auto& [tenant, spans] : tenants) {
+    const std::uint64_t open = queue.jobs().unreached().Get(tenant).bytes;
+    const TenantSpans::Bounds rest = spans.SumFrom(next_offset);
+    unreached.emplace_back(tenant, open + rest.at_least);
+    sum = {sum.at_least + open + rest.at_least, sum.at_most + open + rest.at_most};
+  }
+  tenancy::FairBacklog<std::string>& waiting = consumer.waiting;
+  const std::uint64_t charged = waiting.total();
+  const std::uint64_t served_before = std::exchange(consumer.served_bytes, queue.GetServedBytes());
+  if (charged < sum.at_least) {
+    for (const auto& [tenant, bytes] : unreached) {
+      waiting.Add(tenant, Scale(bytes, sum.at_least - charged, sum.at_least));
+    }
+  } else {
+    const std::uint64_t served = std::max(consumer.served_bytes, served_before) - served_before;
+    waiting.Serve(
+        std::clamp(served, charged - std::min(charged, sum.at_most), charged - sum.at_least),
+        [](const auto&...) {});
+  }
+
+  Backlog backlog;
+  for (const auto& [tenant, bytes] : waiting.charges()) {
+    backlog[tenant] = {bytes, Scale(bytes, sum.at_most, waiting.total())};
+  }
+  for (const auto& [tenant, amount] : queue.jobs().reached().all()) {
+    backlog[tenant].at_least += amount.bytes;
+    backlog[tenant].at_most += amount.bytes;
   }
   return backlog;
 }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "broker/store/leader/work_queue.h"
+#include "broker/tenancy/usage/fair_backlog.h"
 
 namespace tern::replica {
 
@@ -39,11 +40,18 @@ class StreamShares {
  private:
   using Bytes = std::map<std::string, std::uint64_t, std::less<>>;  // by tenant
   using Backlog = std::map<std::string_view, TenantSpans::Bounds>;  // likewise
+  // A queue or sink, and who pays for the records that it has not reached.
+  struct Consumer {
+    tenancy::FairBacklog<std::string> waiting;
+    std::uint64_t served_bytes = 0;  // as of the last count
+  };
   struct Partition {
     Bytes charged;
+    std::map<streams::Id, Consumer> consumers;
     std::vector<streams::PartitionKey> flags;
     std::uint64_t excess_bytes = 0;
     // As of the last count.
+    Bytes added;
     std::uint64_t progress = 0;
     std::uint64_t end_bytes = 0;
     std::int64_t next_count_ms = 0;
@@ -52,8 +60,12 @@ class StreamShares {
   // A number that changes whenever the partition's figures may.
   [[nodiscard]] std::uint64_t ComputeProgress(streams::PartitionKey key) const;
   void Count(const streams::Stream& stream, streams::PartitionKey key, Partition& partition);
-  // What the slowest queue or sink of the partition needs of each tenant.
-  [[nodiscard]] Backlog CountBacklog(streams::PartitionKey key) const;
+  // What each tenant has appended since the last call.
+  [[nodiscard]] Bytes TakeArrivals(streams::PartitionKey key, Partition& partition) const;
+  // What each tenant pays for, at the queue or sink of the partition where that is most.
+  [[nodiscard]] Backlog CountBacklog(streams::PartitionKey key, Partition& partition) const;
+  [[nodiscard]] static Backlog Advance(Consumer& consumer, const WorkQueue& queue,
+                                       const StreamState::SpansByTenant& tenants);
   static void Divide(const Backlog& backlog, std::uint64_t limit_bytes, streams::PartitionKey key,
                      Partition& partition);
   void Charge(Partition& partition, Bytes bytes);

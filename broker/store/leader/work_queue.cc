@@ -312,6 +312,11 @@ std::uint64_t WorkQueue::GetNextOffset() const {
                              : std::max(progress_.next_offset, position->next_offset);
 }
 
+std::uint64_t WorkQueue::GetServedBytes() const {
+  if (!definition_.is_sink) return jobs_.reached_bytes();
+  return progress_.sink_record.value_or(log().end()).bytes;
+}
+
 std::uint64_t WorkQueue::CountLost() const {
   const QueuePosition* const position = context_.state->streams().FindQueue(key_);
   return position == nullptr ? 0 : position->lost;

@@ -48,6 +48,8 @@ class WorkQueue {
   // Of the records before this offset, it needs only those of jobs().
   [[nodiscard]] std::uint64_t GetNextOffset() const;
   [[nodiscard]] const JobTable& jobs() const { return jobs_; }
+  // An estimate that rises by the bytes that its members or its sink get to.
+  [[nodiscard]] std::uint64_t GetServedBytes() const;
   // Requires that its start is logged.
   [[nodiscard]] streams::QueueStatus Describe() const;
 

@@ -30,7 +30,7 @@ SessionQueue::Pushed SessionQueue::Push(QueuedMessage&& message, const QueueLimi
   waiting_bytes_ += message.cost;
   ++waiting_;
   ++young_.totals.queued;
-  Charge(message, {1, message.cost});
+  Charge(message);
   if (message.expires_at_ms != kNeverMs) {
     ++young_.totals.expiring;
     first_expiry_ms_ = std::min(first_expiry_ms_, message.expires_at_ms);
@@ -69,7 +69,7 @@ std::uint64_t SessionQueue::RemoveExpired(std::uint64_t cutoff_ms, std::size_t i
       first_expiry_ms_ = std::min(first_expiry_ms_, message.expires_at_ms);
       return false;
     }
-    Release(message);
+    Release(message, tenancy::Departure::kDropped);
     return true;
   });
   return before - messages_.size();
@@ -78,7 +78,7 @@ std::uint64_t SessionQueue::RemoveExpired(std::uint64_t cutoff_ms, std::size_t i
 bool SessionQueue::Finish(std::uint64_t sequence) {
   QueuedMessage* const message = messages_.Edit(sequence);
   if (message == nullptr) return false;
-  Remove(*message);
+  Remove(*message, tenancy::Departure::kServed);
   return true;
 }
 
@@ -98,7 +98,7 @@ bool SessionQueue::Receive(std::uint64_t sequence) {
 bool SessionQueue::Expire(std::uint64_t sequence, std::uint64_t now_ms) {
   QueuedMessage* const message = messages_.Edit(sequence);
   if (message == nullptr || !Waits(*message) || message->expires_at_ms > now_ms) return false;
-  Remove(*message);
+  Remove(*message, tenancy::Departure::kDropped);
   return true;
 }
 
@@ -143,16 +143,16 @@ void SessionQueue::AddTo(StateHash& hash) const {
   }
 }
 
-void SessionQueue::Remove(QueuedMessage& message) {
-  Release(message);
+void SessionQueue::Remove(QueuedMessage& message, tenancy::Departure departure) {
+  Release(message, departure);
   messages_.Remove(message);
 }
 
-void SessionQueue::Release(QueuedMessage& message) {
+void SessionQueue::Release(QueuedMessage& message, tenancy::Departure departure) {
   Uncount(message);
   Forget(message);
   --young_.totals.queued;
-  Charge(message, -tenancy::Amount{1, message.cost});
+  Credit(message, departure);
   if (message.expires_at_ms != kNeverMs) --young_.totals.expiring;
 }
 
@@ -183,7 +183,8 @@ bool SessionQueue::DropOldest(std::size_t in_flight_max, TenantCounts::Slot paye
     --left;
     if (at->payer != payer) continue;
     dropped = at->message;
-    return Finish(at->sequence);
+    Remove(*messages_.Edit(at->sequence), tenancy::Departure::kDropped);
+    return true;
   }
   return false;
 }

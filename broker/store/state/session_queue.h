@@ -123,9 +123,9 @@ class SessionQueue {
     return message.sequence > sent_up_to_ && !message.received;
   }
   // `message` is from MessageList::Edit().
-  void Remove(QueuedMessage& message);
+  void Remove(QueuedMessage& message, tenancy::Departure departure);
   // Everything that Remove() does but taking it out of the list.
-  void Release(QueuedMessage& message);
+  void Release(QueuedMessage& message, tenancy::Departure departure);
   // Its message is let go, or never was; `given` ones leave a row.
   void Forget(QueuedMessage& message);
   void Uncount(const QueuedMessage& message);
@@ -134,10 +134,15 @@ class SessionQueue {
   // Each payer has the limits to itself; see tenancy::kOwnOldestSearchMax.
   [[nodiscard]] bool IsFull(const QueueLimits& limits, std::uint64_t cost,
                             TenantCounts::Slot payer) const;
-  void Charge(const QueuedMessage& message, const tenancy::Amount& change) {
+  void Charge(const QueuedMessage& message) {
     if (message.payer != 0) [[unlikely]]
-      return young_.tenants.AddCopies(*this, message.payer, change);
-    young_.tenants.AddBytes(tenant_, change.bytes);
+      return young_.tenants.AddCopy(*this, message.payer, message.cost);
+    young_.tenants.AddBytes(tenant_, message.cost);
+  }
+  void Credit(const QueuedMessage& message, tenancy::Departure departure) {
+    if (message.payer != 0) [[unlikely]]
+      return young_.tenants.RemoveCopy(*this, message.payer, message.cost, departure);
+    young_.tenants.AddBytes(tenant_, -std::uint64_t{message.cost});
   }
 
   YoungRows& young_;

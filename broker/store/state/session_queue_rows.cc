@@ -72,7 +72,7 @@ void SessionQueue::Clear(SessionId session) {
   for (const std::uint64_t sequence : gone_) delete_row(sequence);
   for (const QueuedMessage& message : messages_) {
     if (message.message) young_.totals.queued_bytes -= message.memory_cost();
-    Charge(message, -tenancy::Amount{1, message.cost});
+    Credit(message, tenancy::Departure::kDropped);
     if (message.body != 0) young_.bodies.DropReference(message.body);
     if (message.expires_at_ms != kNeverMs) --young_.totals.expiring;
     if (message.sequence > given_up_to_) {
@@ -165,7 +165,7 @@ Status SessionQueue::FinishLoad() {
     }
     if (message.expires_at_ms != kNeverMs) ++young_.totals.expiring;
     first_expiry_ms_ = std::min(first_expiry_ms_, message.expires_at_ms);
-    Charge(message, {1, message.cost});
+    Charge(message);
     if (!Waits(message)) continue;
     ++waiting_;
     waiting_bytes_ += message.cost;

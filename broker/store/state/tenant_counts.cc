@@ -41,9 +41,29 @@ void TenantCounts::AddText(std::string_view client_id, std::uint64_t change) {
   has_new_counts_ = true;
 }
 
-void TenantCounts::AddCopies(const SessionQueue& queue, Slot slot, const tenancy::Amount& change) {
-  AddBytes(slot, change.bytes);
-  Edit(slot).usage.global_bytes += change.bytes;
+void TenantCounts::AddCopy(const SessionQueue& queue, Slot slot, std::uint64_t bytes) {
+  CountCopies(queue, slot, {1, bytes});
+  backlogs_[&queue].Add(slot, bytes);
+  ChargeCopies(slot, bytes);
+}
+
+void TenantCounts::RemoveCopy(const SessionQueue& queue, Slot slot, std::uint64_t bytes,
+                              tenancy::Departure departure) {
+  CountCopies(queue, slot, -tenancy::Amount{1, bytes});
+  const auto backlog = backlogs_.try_emplace(&queue).first;
+  backlog->second.Remove(slot, bytes, departure,
+                         [this](Slot payer, std::uint64_t part) { ChargeCopies(payer, -part); });
+  if (backlog->second.total() == 0) backlogs_.erase(backlog);
+}
+
+void TenantCounts::ChargeCopies(Slot slot, std::uint64_t change) {
+  AddBytes(slot, change);
+  Edit(slot).usage.global_bytes += change;
+}
+
+void TenantCounts::CountCopies(const SessionQueue& queue, Slot slot,
+                               const tenancy::Amount& change) {
+  Edit(slot).copies += change.messages;
   for (const Slot each : {slot, Slot{0}}) {
     const auto copies = copies_.try_emplace({&queue, each}).first;
     copies->second = copies->second + change;
@@ -71,7 +91,7 @@ void TenantCounts::TakeChanges(Changes* changes) {
     if (changes != nullptr) (*changes)[tenant] += row.drops;
     row.drops = 0;
     row.is_changed = false;
-    if (row.usage != tenancy::ShardUsage()) continue;
+    if (row.usage != tenancy::ShardUsage() || row.copies != 0) continue;
     rows_.erase(slots_[slot - 1]);
     free_.push_back(slot);
   }
@@ -88,7 +108,7 @@ TenantCounts::Slot TenantCounts::FindOrAdd(std::string_view tenant) {
   }
   const Slot slot = free_.back();
   free_.pop_back();
-  slots_[slot - 1] = rows_.emplace(tenant, Row{{}, 0, slot}).first;
+  slots_[slot - 1] = rows_.emplace(tenant, Row{.usage = {}, .slot = slot}).first;
   return Edit(slot).slot;
 }
 

@@ -1,5 +1,6 @@
 // What a shard holds under each tenant's prefix, counted while it loads and applies. It follows
-// from the replicated state, and does not know which tenants exist.
+// from the replicated state, except for who pays for the copies in global sessions, which depends
+// on their history since the load. It does not know which tenants exist.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/tenancy/usage/fair_backlog.h"
 #include "broker/tenancy/usage/figures.h"
 #include "broker/tenancy/usage/share.h"
 
@@ -19,7 +21,7 @@ class SessionQueue;
 
 class TenantCounts {
  public:
-  // Valid while the tenant's usage is not zero. 0: no tenant.
+  // Valid while the tenant has any usage or copies. 0: no tenant.
   using Slot = std::uint32_t;
   // By tenant: the messages that were dropped for its sessions.
   using Changes = std::map<std::string, std::uint64_t, std::less<>>;
@@ -35,7 +37,9 @@ class TenantCounts {
   // See tenancy::WeighText().
   void AddText(std::string_view client_id, std::uint64_t change);
   // The tenant's messages in the queue of a global session.
-  void AddCopies(const SessionQueue& queue, Slot slot, const tenancy::Amount& change);
+  void AddCopy(const SessionQueue& queue, Slot slot, std::uint64_t bytes);
+  void RemoveCopy(const SessionQueue& queue, Slot slot, std::uint64_t bytes,
+                  tenancy::Departure departure);
   // Slot 0: those of all tenants.
   [[nodiscard]] tenancy::Amount GetCopies(const SessionQueue& queue, Slot slot) const;
   [[nodiscard]] bool has_copies() const { return !copies_.empty(); }
@@ -60,15 +64,19 @@ class TenantCounts {
   struct Row {
     tenancy::ShardUsage usage;
     std::uint64_t drops = 0;
+    std::uint64_t copies = 0;
     Slot slot = 0;
     bool is_changed = false;
   };
   using Rows = std::map<std::string, Row, std::less<>>;
 
   [[nodiscard]] Row& Edit(Slot slot);
+  void CountCopies(const SessionQueue& queue, Slot slot, const tenancy::Amount& change);
+  void ChargeCopies(Slot slot, std::uint64_t change);
 
   Rows rows_;
   std::map<std::pair<const SessionQueue*, Slot>, tenancy::Amount> copies_;
+  std::map<const SessionQueue*, tenancy::FairBacklog<Slot>> backlogs_;
   std::vector<Rows::iterator> slots_;  // from slot 1
   std::vector<Slot> free_;
   std::vector<Slot> changed_;

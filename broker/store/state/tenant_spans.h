@@ -24,6 +24,7 @@ class TenantSpans {
   void Add(std::uint64_t offset, std::uint64_t bytes) {
     if (spans_.size() >= merge_at_) Merge();
     spans_.push_back({offset, offset, bytes});
+    added_bytes_ += bytes;
     is_dirty = true;
   }
   void EraseBefore(std::uint64_t offset) {
@@ -38,6 +39,8 @@ class TenantSpans {
     return sum;
   }
   [[nodiscard]] std::size_t size() const { return spans_.size(); }
+  // Since it was created or read.
+  [[nodiscard]] std::uint64_t added_bytes() const { return added_bytes_; }
 
   void Write(FieldWriter& out) const {
     out.Put(static_cast<std::uint32_t>(spans_.size()));
@@ -78,6 +81,7 @@ class TenantSpans {
 
   std::vector<Span> spans_;
   std::size_t merge_at_ = 0;
+  std::uint64_t added_bytes_ = 0;
 };
 
 }  // namespace tern::replica

@@ -60,7 +60,6 @@ class Holdings {
   [[nodiscard]] const auto& all() const { return amounts_; }
   [[nodiscard]] const Amount& total() const { return total_; }
 
- private:
   [[gnu::noinline]] void AddToTenant(std::string_view tenant, const Amount& change) {
     if (tenant.empty() || change == Amount()) return;
     total_ = total_ + change;
@@ -70,6 +69,7 @@ class Holdings {
     if (found->second == Amount()) amounts_.erase(found);
   }
 
+ private:
   std::map<std::string, Amount, std::less<>> amounts_;
   Amount total_;
 };
