@@ -94,6 +94,7 @@ bool Sender::Advance(Transfer& transfer) {
     transfer.stage = Stage::kQueueing;
   }
   if (transfer.stage == Stage::kQueueing) Queue(transfer);
+  if (transfer.stage == Stage::kSent) AskIfSilent(transfer);
   return true;
 }
 
@@ -116,6 +117,7 @@ void Sender::Queue(Transfer& transfer) {
   if (!transfer.source->last()) return Read(transfer);
   counters_.sent.Add();
   transfer.stage = Stage::kSent;
+  transfer.until_ms = now_ms_ + options_.silence_ms;
   transfer.source.reset();
 }
 
@@ -151,6 +153,13 @@ bool Sender::Repeat(Transfer& transfer) {
   return true;
 }
 
+void Sender::AskIfSilent(Transfer& transfer) {
+  if (now_ms_ < transfer.until_ms) return;
+  transfer.until_ms = now_ms_ + options_.silence_ms;
+  const ResumePoint end{transfer.wanted.term, transfer.frames - 1};
+  static_cast<void>(Put(transfer, EncodeResume(transfer.wanted.group, transfer.id, end)));
+}
+
 void Sender::Hear(const std::string& node, const Frame& frame) {
   const auto found = std::find_if(transfers_.begin(), transfers_.end(), [&](const auto& one) {
     return one->id == frame.transfer && one->node == node && one->wanted.group == frame.group;
@@ -158,6 +167,7 @@ void Sender::Hear(const std::string& node, const Frame& frame) {
   if (found == transfers_.end()) return;
   Transfer& transfer = **found;
   if (transfer.stage == Stage::kPausing) return;
+  transfer.until_ms = now_ms_ + options_.silence_ms;
   if (frame.type == FrameType::kTaking) Report(transfer, raft::SnapshotReport::kProgress);
   if (frame.type == FrameType::kRefused) {
     MaybeHastenCheckpoint();

@@ -10,6 +10,10 @@
 // rest follows. If it stays broken the transfer is given up: nobody holds an old state for somebody
 // who may never come back. A replica that mends asks again then.
 //
+// The follower's last word on a transfer can be lost with a lane. So after the last piece, a silent
+// follower is asked to resume at the end. That changes nothing while it has the transfer, and is
+// refused once it has not.
+//
 // Home thread: the host's.
 #pragma once
 
@@ -44,6 +48,7 @@ class Sender {
     std::size_t frame_bytes = 256 * 1024;
     std::size_t pieces_kept = 32;  // the lane's queue and its window
     std::uint64_t retry_ms = 500;
+    std::uint64_t silence_ms = 1500;  // above Receiver::Options::word_ms
     std::uint64_t checkpoint_backoff_max_ms = 16'000;
   };
 
@@ -72,7 +77,7 @@ class Sender {
     group::IoTask task;
     Stage stage = Stage::kWaiting;
     std::shared_ptr<Source> source = nullptr;
-    std::uint64_t until_ms = 0;          // kPausing
+    std::uint64_t until_ms = 0;          // kPausing: its end; kSent: when to ask
     bool mends = false;                  // the follower wants it, not the core
     std::uint64_t frames = 0;            // queued for the first time: the offer, then pieces
     std::deque<SharedBytes> kept = {};   // the last pieces
@@ -92,6 +97,7 @@ class Sender {
   void Rewind(Transfer& transfer);
   // True when nothing is left to be sent again.
   [[nodiscard]] bool Repeat(Transfer& transfer);
+  void AskIfSilent(Transfer& transfer);
   void MaybeHastenCheckpoint();
   void Pause(Transfer& transfer);
   void Withdraw(const Transfer& transfer);

@@ -180,6 +180,22 @@ TEST_F(BrokenTransfers, WaitForTheirLane) {
   EXPECT_FALSE(BegunAnew());
 }
 
+// The core alone would wait for 100 ticks.
+TEST_F(BrokenTransfers, EndSoonAfterTheFollowersLastWordWasLost) {
+  ClusterOptions options = Options();
+  options.sender.silence_ms = 100;
+  BeginTransfer(options);
+  cluster_->net().Cut(absent_->name(), leader_->name());
+  ASSERT_TRUE(cluster_->Until([&] { return Installed(); }));
+  cluster_->Pass(200);
+  ASSERT_EQ(leader_->transfers().sent().wanted.Value(), 1);
+  cluster_->net().Heal(absent_->name(), leader_->name());
+  cluster_->Pass(500);
+  EXPECT_EQ(leader_->transfers().sent().wanted.Value(), 0);
+  EXPECT_TRUE(cluster_->Agree(1));
+  EXPECT_EQ(absent_->host().installed().Value(), 1U);
+}
+
 TEST_F(BrokenTransfers, AreGivenUpByBothEndsWhenItStaysBroken) {
   BeginTransfer();
   CutFor(kResumeWithinMs + 500);
