@@ -317,10 +317,14 @@ class Court {
     if (!connection.connack || !connection.gone) return {0, 1};
     const Event& gone = story_[*connection.gone];
     if (connection.disconnect) {
-      // A clean end counts when it is committed; the broker closes only then.
-      const bool crashed = std::any_of(
-          ledger_.crashes.begin(), ledger_.crashes.end(),
-          [&](Place place) { return place > *connection.disconnect && place < *connection.gone; });
+      // A clean end counts when it is committed; the broker closes only then. A node that has just
+      // been declared down may be closing the connection already.
+      const Micros disconnected = story_[*connection.disconnect].at;
+      const bool crashed =
+          std::any_of(ledger_.crashes.begin(), ledger_.crashes.end(), [&](Place place) {
+            return place > *connection.connack && place < *connection.gone &&
+                   story_[place].at + 100 * kMillisecond > disconnected;
+          });
       const std::size_t most = gone.by_broker && !crashed ? 0 : 1;
       return {0, most};
     }

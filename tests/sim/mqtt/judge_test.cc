@@ -336,6 +336,19 @@ TEST_F(JudgeWills, MayFireWhenACrashCutTheDisconnectOff) {
   EXPECT_EQ(t_.Found(), Kinds());
 }
 
+TEST_F(JudgeWills, MayFireWhenTheDisconnectCrossedTheCloseOfANodeThatIsDown) {
+  for (const Micros later : {Micros{0}, kSecond}) {
+    Teller t = t_;
+    const std::uint32_t m = t.Opens("m", false, false, will_);
+    t.Tell(Kind::kCrash, "node");
+    t.skipped = later;
+    t.Tell(Kind::kDisconnect, "m", m);
+    t.Gone("m", m);
+    t.Gets("s", s_, will_);
+    EXPECT_EQ(t.Found(), later == 0 ? Kinds() : Kinds{"will unwanted"});
+  }
+}
+
 TEST_F(JudgeWills, DoNotFireAfterAResumeInTime) {
   t_.Gone("m", t_.Opens("m", true, false, will_, 5), false);
   t_.Opens("m", true, true);
