@@ -33,6 +33,9 @@ add_custom_command(OUTPUT ${described}.cc
           -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
   DEPENDS ${admin_protos} embed.cmake VERBATIM)
 
+include(methods.cmake)
+tern_generate_methods(${generated}/ternmq/admin/v1/methods.h ${admin_protos} ternmq/admin/v1/definitions.proto)
+
 add_library(tern_proto STATIC ${admin_protos} ternmq/admin/v1/definitions.proto ternmq/link/v1/link.proto ${described}.cc)
 protobuf_generate(TARGET tern_proto LANGUAGE cpp PROTOC_OUT_DIR ${generated}
   IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR})

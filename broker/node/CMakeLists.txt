@@ -10,6 +10,7 @@ tern_library(tern_node
     configuration.cc
     configured_files.cc
     damaged_data.cc
+    directory_node_list.cc
     expiry_watch.cc
     file_budget.cc
     force_new_cluster.cc
@@ -31,7 +32,7 @@ tern_library(tern_node
        tern_routing tern_auth tern_session tern_store_loop tern_peer tern_life tern_bootstrap tern_journal
        tern_admin tern_admin_accounts tern_admin_api tern_admin_calls tern_admin_nodes tern_question
        tern_admin_handlers tern_admin_search tern_admin_explain tern_admin_streams tern_admin_sinks tern_admin_tenants tern_accounts tern_metrics
-       tern_bridge tern_net_dial tern_hook tern_hook_grpc tern_hook_vernemq tern_recovery tern_sink tern_upgrade)
+       tern_bridge tern_net_dial tern_hook tern_hook_grpc tern_hook_vernemq tern_reconcile tern_recovery tern_sink tern_upgrade)
 
 # An object library, because the linker would not take from an archive what only shared libraries call.
 add_library(tern_monotonic_waits OBJECT monotonic_waits.cc)

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "broker/admin/calls/ask_shards.h"
-#include "broker/admin/nodes/cluster_drain.h"
+#include "broker/admin/calls/cluster_drain.h"
 #include "storage/base/log.h"
 
 namespace tern::node {
@@ -25,11 +25,11 @@ constexpr auto kLastResortAfter = std::chrono::seconds(5);
 
 }  // namespace
 
-CatchUpWatch::CatchUpWatch(replica::ShardLoops& store, admin::Nodes& nodes,
+CatchUpWatch::CatchUpWatch(replica::ShardLoops& store, const admin::Cluster& cluster,
                            const net::Licence& lease)
     : store_(store),
       member_(store.first().cluster()->member()),
-      nodes_(nodes),
+      cluster_(cluster),
       lease_(lease),
       state_{0, store.shards()} {}
 
@@ -86,8 +86,7 @@ void CatchUpWatch::Run(State state) {
     const directory::Nodes& members = view->directory->nodes();
     if (const auto replicas = ReadProgress(members))
       state.pending = catch_up.CountPending(*view, *replicas);
-    if (state.pending == 0 || is_stopping_ ||
-        admin::IsAnotherNodeReady(nodes_, members.Find(member_.self())->name)) {
+    if (state.pending == 0 || is_stopping_ || admin::IsAnotherNodeReady(cluster_)) {
       alone_since = Clock::now();
     }
     const Clock::time_point now = Clock::now();
@@ -104,9 +103,9 @@ void CatchUpWatch::Run(State state) {
 
 std::optional<std::vector<life::ReplicaProgress>> CatchUpWatch::ReadProgress(
     const directory::Nodes& members) {
-  std::vector<admin::Nodes::Errand<v1::ListShardsRequest, v1::ListShardsResponse>> calls;
-  for (const directory::NodeId id : members.Up()) calls.push_back({members.Find(id)->name, {}});
-  nodes_.Run("ListShards", calls, kCatchUpCallTimeout);
+  std::vector<std::string> up;
+  for (const directory::NodeId id : members.Up()) up.push_back(members.Find(id)->name);
+  const auto calls = cluster_.CallNodes(up, admin::rpc::ListShards, {}, kCatchUpCallTimeout);
   auto replicas = admin::AskPerShard(store_, [](replica::ShardLoop& loop, std::uint32_t shard) {
     const raft::Status status =
         loop.hosting().host()->Find(raft::GroupId(shard + 1ULL))->core().GetStatus();
@@ -115,7 +114,7 @@ std::optional<std::vector<life::ReplicaProgress>> CatchUpWatch::ReadProgress(
   if (!replicas) return std::nullopt;
   const std::string& self = members.Find(member_.self())->name;
   for (const auto& call : calls) {
-    for (const v1::Shard& shard : call.answer.shards()) {
+    for (const v1::Shard& shard : call.response.shards()) {
       if (shard.leader() != call.node || shard.shard() >= replicas->size()) continue;
       // A predecessor of the same name comes first.
       for (const v1::ShardCopy& copy : shard.copies()) {

@@ -12,7 +12,7 @@
 #include <optional>
 #include <vector>
 
-#include "broker/admin/nodes/nodes.h"
+#include "broker/admin/nodes/cluster.h"
 #include "broker/admin/server.h"
 #include "broker/net/licence.h"
 #include "broker/store/loop/shard_loops.h"
@@ -22,7 +22,8 @@ namespace tern::node {
 
 class CatchUpWatch {
  public:
-  CatchUpWatch(replica::ShardLoops& store, admin::Nodes& nodes, const net::Licence& lease);
+  CatchUpWatch(replica::ShardLoops& store, const admin::Cluster& cluster,
+               const net::Licence& lease);
 
   // The main thread, about once a second while the store runs.
   void Poll();
@@ -46,7 +47,7 @@ class CatchUpWatch {
 
   replica::ShardLoops& store_;
   const life::Member& member_;
-  admin::Nodes& nodes_;
+  const admin::Cluster& cluster_;
   const net::Licence& lease_;
   std::atomic<bool> is_stopping_{false};
   mutable std::mutex mutex_;

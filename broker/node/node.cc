@@ -10,16 +10,18 @@
 #include "broker/admin/accounts/account_calls.h"
 #include "broker/admin/explain/explain_calls.h"
 #include "broker/admin/handlers/bridge_calls.h"
+#include "broker/admin/handlers/client_shedding.h"
 #include "broker/admin/handlers/config_calls.h"
 #include "broker/admin/handlers/dynamic_security.h"
 #include "broker/admin/handlers/hook_calls.h"
+#include "broker/admin/handlers/quorum_calls.h"
 #include "broker/admin/handlers/topic_metrics_calls.h"
+#include "broker/admin/search/search_calls.h"
 #include "broker/admin/sinks/sink_calls.h"
 #include "broker/admin/streams/backup_calls.h"
 #include "broker/admin/streams/definition_calls.h"
 #include "broker/admin/streams/stream_calls.h"
 #include "broker/admin/tenants/tenant_calls.h"
-#include "broker/admin/tenants/tenant_usage.h"
 #include "broker/admission/allocator.h"
 #include "broker/admission/code_pages.h"
 #include "broker/admission/process_limits.h"
@@ -194,6 +196,9 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
       admin::StoreClient::Environment{store_, sessions_, epochs_, index_, settings.mqtt,
                                       RandomSeed()},
       disk_, accounts_.source());
+  cluster_ = std::make_unique<admin::Cluster>(calls_->name(), store_.shards(),
+                                              peers_->MakeNodeList(calls_->name()));
+  rebalance_ = std::make_unique<admin::RebalanceService>(*cluster_, !storage_.membership());
   accounts_.Attach({calls_.get(), peers_->lease(), storage.has_account_group(),
                     [this] { return storage_.RecordAccountGroup(); },
                     [this](const std::string& user_name) { return HasOtherLogin(user_name); },
@@ -235,15 +240,16 @@ admission::DiskWatch::Device Node::MakeDiskDevice() {
 }
 
 void Node::MakeDefinitionServices() {
-  definitions_ = std::make_unique<admin::DefinitionService>(*calls_, accounts_, [this] {
+  definitions_ = std::make_unique<admin::DefinitionService>(*calls_, *cluster_, accounts_, [this] {
     return config::NodeCapacity{
         storage_.GetUsableBytes(), memory_watch_->budget_bytes(),
         config::GetConnectionLimit(settings_, file_budget_.client_fd_limit)};
   });
-  tenants_ = std::make_unique<admin::TenantService>(*calls_, accounts_, *definitions_, settings_);
+  tenants_ = std::make_unique<admin::TenantService>(*calls_, *cluster_, accounts_, *definitions_,
+                                                    settings_);
   tenants_->SetDefaults(settings_.tenancy.defaults);
   tenant_creator_ = std::make_unique<admin::TenantCreator>(*tenants_);
-  tenant_deleter_ = std::make_unique<admin::TenantDeleter>(*tenants_);
+  tenant_deleter_ = std::make_unique<admin::TenantDeleter>(*tenants_, *cluster_);
   file_definitions_ = std::make_unique<admin::FileDefinitions>(
       *definitions_, accounts_.source(),
       [this](auto edits) {
@@ -440,7 +446,7 @@ std::vector<std::string> Node::BindPorts() {
   overview_ = std::make_unique<admin::OverviewService>(
       admin::NodeReporter(GetStatusSources(), settings_.node, *memory_watch_, sinks_,
                           [this](admin::NodeFacts& facts) { ReadServiceFacts(facts); }),
-      peers_->quorum(), settings_.mqtt.sys_interval);
+      peers_->quorum(), *cluster_, settings_.mqtt.sys_interval);
   metrics::AddNodeMetrics(metrics_, GetMetricSources());
   listeners_.RegisterMetrics(metrics_);
   store_watch_.RegisterMetrics(metrics_);
@@ -449,8 +455,8 @@ std::vector<std::string> Node::BindPorts() {
   tenant_creator_->RegisterMetrics(metrics_);
   topic_metrics_.RegisterMetrics(metrics_);
   // Other nodes ask this one also where it has no port for people.
-  admin::CallTable calls = MakeCalls();
-  if (!settings_.admin.http.empty()) OpenAdminPort(std::move(calls));
+  AddCalls();
+  if (!settings_.admin.http.empty()) OpenAdminPort();
   expiry_watch_.Configure(settings_, settings_, ListTlsLayers());
   return addresses;
 }
@@ -495,39 +501,38 @@ void Node::OpenListeners() {
   }
 }
 
-admin::CallTable Node::MakeCalls() {
-  admin::CallTable calls;
-  calls.Describe(admin::AdminService());
-  calls_->AddTo(calls);
-  admin::AddHookCalls(calls_->name(), settings_.hooks, hooks_, calls);
+void Node::AddCalls() {
+  admin::Cluster& cluster = *cluster_;
+  const admin::StatusSources sources = GetStatusSources();
+  calls_->AddTo(cluster);
+  admin::AddAccountCalls(accounts_, cluster);
+  admin::AddBridgeCalls(*calls_, *bridges_, cluster);
+  admin::AddClientShedding(sources, is_arbiter(), cluster);
   admin::AddConfigCalls(
       configuration_, [this] { return file_definitions_->ListUnapplied(); },
-      std::bind_front(&admin::FileDefinitions::IsDefined, file_definitions_.get()), calls);
-  admin::AddBridgeCalls(*calls_, *bridges_, calls);
-  const admin::StatusSources sources = GetStatusSources();
-  admin::AddStatusCalls(sources, calls);
-  admin::AddShardCalls(sources, calls);
-  admin::AddAccountCalls(accounts_, peers_->environment() == nullptr, calls);
-  admin::AddFileCalls(*calls_, settings_, file_bans_, calls);
-  overview_->AddNodeCalls(calls);
-  admin::AddTopicMetricsCall(topic_metrics_, calls);
-  admin::AddStreamCalls(*calls_, calls);
-  admin::AddStreamBackupCalls(*calls_, calls);
-  admin::AddDefinitionCalls(*definitions_, calls);
-  nodes_ = peers_->AddUserCalls(
-      {*calls_, accounts_, *overview_, *definitions_, *tenants_, sinks_, sources}, calls);
-  definitions_->Attach(nodes_.get(), calls);
-  tenants_->Attach(nodes_.get(), calls);
-  admin::AddTenantCalls(*tenants_, calls);
-  admin::AddTenantUsageCalls(*calls_, calls);
-  admin::AddSinkCalls(*calls_, nodes_.get(), sinks_, *definitions_, calls);
-  admin::AddExplainCalls(*calls_, nodes_.get(), settings_, sinks_, calls);
-  if (nodes_ != nullptr) admin::AddClusterWideTopicMetrics(*nodes_, calls);
-  return calls;
+      std::bind_front(&admin::FileDefinitions::IsDefined, file_definitions_.get()), cluster);
+  admin::AddDefinitionCalls(*definitions_, cluster);
+  admin::AddExplainCalls(*calls_, settings_, sinks_, cluster);
+  admin::AddFileCalls(*calls_, settings_, file_bans_, cluster);
+  admin::AddHookCalls(settings_.hooks, hooks_, cluster);
+  admin::AddSearchCalls(*calls_, cluster);
+  admin::AddShardCalls(sources, cluster);
+  admin::AddSinkCalls(*calls_, sinks_, *definitions_, cluster);
+  admin::AddStatusCalls(sources, cluster);
+  admin::AddStreamBackupCalls(*calls_, cluster);
+  admin::AddStreamCalls(*calls_, cluster);
+  admin::AddTenantCalls(*tenants_, cluster);
+  admin::AddTopicMetricsCall(topic_metrics_, cluster);
+  peers_->UseCalls(cluster);
 }
 
-void Node::OpenAdminPort(admin::CallTable calls) {
-  api_ = std::make_unique<admin::Api>(std::move(calls), nullptr, &accounts_.source());
+void Node::OpenAdminPort() {
+  admin::Api::QuorumStage report_quorum;
+  if (const admin::QuorumWatch* const quorum = peers_->quorum()) {
+    report_quorum = std::bind_front(admin::RunAndReportQuorum, std::cref(*quorum));
+  }
+  api_ = std::make_unique<admin::Api>(cluster_->table(), nullptr, &accounts_.source(),
+                                      std::move(report_quorum));
   admin_->Open();
   admin_->RegisterMetrics(metrics_);
   admin::Probes probes;

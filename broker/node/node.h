@@ -23,15 +23,14 @@
 #include "broker/admin/accounts/file_calls.h"
 #include "broker/admin/api/api.h"
 #include "broker/admin/calls/node_calls.h"
+#include "broker/admin/handlers/overview_service.h"
+#include "broker/admin/handlers/rebalance_service.h"
 #include "broker/admin/handlers/status_calls.h"
 #include "broker/admin/handlers/store_watch.h"
 #include "broker/admin/handlers/topic_metrics.h"
 #include "broker/admin/metrics.h"
-#include "broker/admin/nodes/nodes.h"
+#include "broker/admin/nodes/cluster.h"
 #include "broker/admin/server.h"
-#include "broker/admin/streams/definition_files.h"
-#include "broker/admin/tenants/tenant_creator.h"
-#include "broker/admin/tenants/tenant_deleter.h"
 #include "broker/admission/batch_scheduling.h"
 #include "broker/admission/disk_gauge.h"
 #include "broker/admission/disk_watch.h"
@@ -59,6 +58,9 @@
 #include "broker/node/readiness.h"
 #include "broker/node/storage.h"
 #include "broker/node/watched_files.h"
+#include "broker/reconcile/definition_files.h"
+#include "broker/reconcile/tenant_creator.h"
+#include "broker/reconcile/tenant_deleter.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
 #include "broker/session/sessions.h"
@@ -123,7 +125,7 @@ class Node {
     file_definitions_->Poll();
     tenant_deleter_->Poll();
   }
-  void PollRebalance() { peers_->PollRebalance(); }
+  void PollRebalance() { rebalance_->Poll(); }
   // Before Stop(): if other nodes can take them, starts to disconnect many clients gradually.
   void MaybeBeginShutdownDrain();
   [[nodiscard]] bool ShouldAwaitShutdownDrain() { return peers_->ShouldAwaitShutdownDrain(); }
@@ -171,9 +173,9 @@ class Node {
   void SetBanFile(const std::string& path);
   void ReadBans(std::vector<std::string>& problems);
   void ReloadAccess(std::vector<std::string>& problems);
-  // What can be called over the admin port.
-  [[nodiscard]] admin::CallTable MakeCalls();
-  void OpenAdminPort(admin::CallTable calls);
+  // Those that no service adds itself.
+  void AddCalls();
+  void OpenAdminPort();
   void UseLimits(const config::Settings& now);
   void ProtectStateTopics(std::span<const config::Bridge> bridges);
   // See accounts::HasOtherLogin. For threads that may wait.
@@ -229,7 +231,8 @@ class Node {
   ExpiryWatch expiry_watch_;
   admin::Metrics metrics_;
   std::unique_ptr<admin::NodeCalls> calls_;
-  std::unique_ptr<admin::Nodes> nodes_;  // null: a cluster of one
+  std::unique_ptr<admin::Cluster> cluster_;
+  std::unique_ptr<admin::RebalanceService> rebalance_;
   std::unique_ptr<admin::DefinitionService> definitions_;
   std::unique_ptr<admin::TenantService> tenants_;
   std::unique_ptr<admin::TenantCreator> tenant_creator_;

@@ -89,9 +89,9 @@ std::vector<config::UnappliedEntry> Node::Reload(const config::Settings& now,
   admin_->SetJwt(now.admin.jwt);
   for (WatchedFiles* files : ListWatchedFiles()) files->Reload(problems);
   expiry_watch_.Configure(settings_, now, ListTlsLayers());
-  if (nodes_ != nullptr) {
+  if (peers_->environment() != nullptr) {
     std::ranges::move(
-        admin::ListWaitingBridges(*nodes_, *bridges_, std::move(old_bridges), now.bridges),
+        admin::ListWaitingBridges(*cluster_, *bridges_, std::move(old_bridges), now.bridges),
         std::back_inserter(unapplied));
   }
   return unapplied;

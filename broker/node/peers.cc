@@ -6,19 +6,11 @@
 #include <utility>
 
 #include <bit>
-#include "broker/admin/accounts/account_calls.h"
-#include "broker/admin/accounts/file_calls.h"
-#include "broker/admin/explain/explain_calls.h"
-#include "broker/admin/handlers/client_shedding.h"
-#include "broker/admin/handlers/quorum_calls.h"
-#include "broker/admin/handlers/rebalance_service.h"
-#include "broker/admin/nodes/cluster_calls.h"
-#include "broker/admin/nodes/cluster_drain.h"
-#include "broker/admin/search/search_calls.h"
-#include "broker/admin/sinks/sink_report.h"
+#include "broker/admin/calls/cluster_drain.h"
 #include "broker/node/admission_of.h"
 #include "broker/node/catch_up_watch.h"
 #include "broker/node/cluster_node.h"
+#include "broker/node/directory_node_list.h"
 #include "cluster/bootstrap/membership_watch.h"
 
 namespace tern::node {
@@ -120,38 +112,24 @@ class ClusterPeers final : public Peers {
     return true;
   }
 
-  [[nodiscard]] std::unique_ptr<admin::Nodes> AddUserCalls(const CallSources& sources,
-                                                           admin::CallTable& calls) override {
-    admin::CallTable own = admin::WithScanCall(sources.node, calls);
-    own = admin::WithExplainSteps(sources.node, std::move(own));
-    own = admin::WithNodeSinkCalls(sources.node, sources.sinks, std::move(own));
-    own = sources.definitions.WithNodeCalls(std::move(own));
-    own = sources.tenants.WithNodeCalls(std::move(own));
-    rebalance_.AddNodeCalls(own);
-    admin::AddClientShedding(sources.status, is_arbiter(), own);
-    auto nodes = std::make_unique<admin::Nodes>(sources.node, std::move(own), cluster_.questions());
-    nodes_ = nodes.get();
-    catch_up_ = std::make_unique<CatchUpWatch>(*store_, *nodes_, cluster_.licence());
-    sources.overview.AddPublicCalls(nodes_, calls);
-    admin::AddClusterWideCalls(*nodes_, calls);
-    admin::AddClusterWideDrain(*nodes_, calls);
-    admin::AddRebalanceCalls(nodes_, calls);
-    admin::AddClusterWideAccountCalls(sources.accounts, *nodes_, calls);
-    admin::AddClusterWideFileCalls(*nodes_, calls);
-    admin::AddSearchCalls(sources.node, nodes_, calls);
-    admin::AddUserDeletion(sources.accounts, calls);
-    admin::ReportQuorumInCalls(*quorum_, calls);
-    return nodes;
+  [[nodiscard]] std::unique_ptr<admin::NodeList> MakeNodeList(
+      const std::string& /*name*/) override {
+    return std::make_unique<DirectoryNodeList>(*store_, cluster_.questions());
+  }
+
+  void UseCalls(const admin::Cluster& calls) override {
+    calls_ = &calls;
+    catch_up_ = std::make_unique<CatchUpWatch>(*store_, calls, cluster_.licence());
   }
 
   void SetAnswering(bool is_answering) override {
-    if (nodes_ == nullptr) return;  // The node stops before it has joined.
+    if (calls_ == nullptr) return;  // The node stops before it has joined.
     if (is_answering) {
-      nodes_->BeginAnswering();
+      cluster_.questions().BeginAnswering(std::bind_front(&admin::Cluster::Answer, calls_));
       catch_up_->Poll();
     } else {
       catch_up_->Stop();
-      nodes_->EndAnswering();
+      cluster_.questions().EndAnswering();
     }
   }
 
@@ -168,11 +146,8 @@ class ClusterPeers final : public Peers {
     }
   }
 
-  void PollRebalance() override { rebalance_.Poll(*nodes_); }
-
   [[nodiscard]] bool CanHandOverClients() override {
-    return cluster_.licence().Good() &&
-           admin::IsAnotherNodeReady(*nodes_, cluster_.environment().name);
+    return cluster_.licence().Good() && admin::IsAnotherNodeReady(*calls_);
   }
 
   void BeginShutdownDrain(std::chrono::milliseconds duration) override {
@@ -207,23 +182,13 @@ class ClusterPeers final : public Peers {
   bootstrap::MembershipWatch membership_;
   replica::ShardLoops* store_ = nullptr;
   std::unique_ptr<admin::QuorumWatch> quorum_;
-  admin::Nodes* nodes_ = nullptr;
-  admin::RebalanceService rebalance_;
+  const admin::Cluster* calls_ = nullptr;
   std::atomic<bool> is_stopping_{false};
   std::chrono::steady_clock::time_point drain_deadline_;
   std::unique_ptr<CatchUpWatch> catch_up_;
 };
 
 }  // namespace
-
-std::unique_ptr<admin::Nodes> Peers::AddUserCalls(const CallSources& sources,
-                                                  admin::CallTable& calls) {
-  sources.overview.AddPublicCalls(nullptr, calls);
-  admin::AddRebalanceCalls(nullptr, calls);
-  admin::AddSearchCalls(sources.node, nullptr, calls);
-  admin::AddUserDeletion(sources.accounts, calls);
-  return nullptr;
-}
 
 std::unique_ptr<Peers> MakePeers(const config::Settings& settings, Storage& storage,
                                  admission::DiskGauge& disk) {

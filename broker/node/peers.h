@@ -11,22 +11,15 @@
 #include <optional>
 #include <string>
 
-#include "broker/admin/accounts/account_service.h"
-#include "broker/admin/api/call_table.h"
-#include "broker/admin/calls/node_calls.h"
-#include "broker/admin/handlers/overview_service.h"
 #include "broker/admin/handlers/quorum_watch.h"
-#include "broker/admin/handlers/status_calls.h"
-#include "broker/admin/nodes/nodes.h"
-#include "broker/admin/streams/definition_service.h"
-#include "broker/admin/tenants/tenant_service.h"
+#include "broker/admin/nodes/cluster.h"
+#include "broker/admin/server.h"
 #include "broker/admission/disk_gauge.h"
 #include "broker/config/settings.h"
 #include "broker/net/licence.h"
 #include "broker/node/admin_port.h"
 #include "broker/node/storage.h"
 #include "broker/session/sessions.h"
-#include "broker/sink/sinks.h"
 #include "broker/store/loop/shard_groups.h"
 #include "broker/store/loop/shard_loops.h"
 #include "broker/store/membership/route_link.h"
@@ -38,16 +31,6 @@ class Peers {
   struct ReactorNumbers {
     std::uint32_t first = 0;
     std::uint32_t count_max = net::ConnectionHandle::kReactorsMax;
-  };
-  // What the admin calls for users are made from.
-  struct CallSources {
-    admin::NodeCalls& node;
-    admin::AccountService& accounts;
-    admin::OverviewService& overview;
-    admin::DefinitionService& definitions;
-    admin::TenantService& tenants;
-    const sink::Sinks& sinks;
-    const admin::StatusSources& status;
   };
 
   virtual ~Peers() = default;
@@ -61,7 +44,7 @@ class Peers {
   [[nodiscard]] virtual bool is_drained() const { return false; }
   // Any thread. Empty unless the cluster keeps this node from serving clients.
   [[nodiscard]] virtual std::string ExplainNotServing() const { return {}; }
-  // Any thread, after AddUserCalls(). See CatchUpWatch::Check().
+  // Any thread, after UseCalls(). See CatchUpWatch::Check().
   [[nodiscard]] virtual admin::Health CheckCatchUp() const { return {}; }
 
   // The steps of the wiring, in their order.
@@ -77,21 +60,22 @@ class Peers {
     return nullptr;
   }
   virtual void AddReactor(session::Sessions& /*sessions*/) {}
+  // `name` is this node's.
+  [[nodiscard]] virtual std::unique_ptr<admin::NodeList> MakeNodeList(const std::string& name) {
+    return std::make_unique<admin::StandaloneNodeList>(name);
+  }
   // Waits until this node may serve. False if `is_stopped` has said to give up.
   [[nodiscard]] virtual bool Join(AdminPort& /*admin*/,
                                   const std::function<bool()>& /*is_stopped*/) {
     return true;
   }
-  // `calls` has those that concern this node alone. The caller keeps the result, if any.
-  [[nodiscard]] virtual std::unique_ptr<admin::Nodes> AddUserCalls(const CallSources& sources,
-                                                                   admin::CallTable& calls);
+  // `calls` has all its methods.
+  virtual void UseCalls(const admin::Cluster& /*calls*/) {}
   // Whether the admin calls of other nodes are answered.
   virtual void SetAnswering(bool /*is_answering*/) {}
 
   // Call at least once a second. Throws disk::DataDirError if this node is no longer a member.
   virtual void Poll() {}
-  // Call at most once a second, while the node serves.
-  virtual void PollRebalance() {}
   // Whether this node has a lease, and another one is ready for its clients.
   [[nodiscard]] virtual bool CanHandOverClients() { return false; }
   virtual void BeginShutdownDrain(std::chrono::milliseconds /*duration*/) {}

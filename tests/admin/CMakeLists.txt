@@ -8,10 +8,11 @@ tern_test(admin
     audit_text_test.cc
     bridge_merge_test.cc
     call_queue_test.cc
+    cluster_test.cc
     drain_test.cc
-    errand_test.cc
     escape_test.cc
     explain_test.cc
+    forwarding_test.cc
     jwt_authenticator_test.cc
     local_request_test.cc
     metrics_test.cc

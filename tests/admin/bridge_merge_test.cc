@@ -1,4 +1,4 @@
-#include "broker/admin/nodes/bridge_merge.h"
+#include "broker/admin/handlers/bridge_merge.h"
 
 #include <gmock/gmock.h>
 #include <google/protobuf/text_format.h>

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "broker/admin/nodes/cluster_drain.h"
+#include "broker/admin/calls/cluster_drain.h"
 
 namespace tern::admin {
 namespace {

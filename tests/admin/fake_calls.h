@@ -18,7 +18,9 @@ struct FakeCalls {
   std::function<void()> during_publish = {};  // on the thread of the call
 
   // Refers to this.
-  [[nodiscard]] CallTable Table();
+  [[nodiscard]] const CallTable& Table();
+
+  CallTable table = {};  // filled by Table()
 };
 
 }  // namespace tern::admin

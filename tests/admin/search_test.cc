@@ -8,6 +8,7 @@
 
 #include "broker/admin/search/coordinator.h"
 #include "broker/admin/search/top_rows.h"
+#include "broker/net/connection_handle.h"
 
 namespace tern::admin {
 namespace {
@@ -99,22 +100,22 @@ class ScriptedSearch : public testing::Test {
       return;
     }
     const bool is_a = call.node == "a";
-    call.answer.mutable_reactors()->set_first(is_a ? 0 : 32);
-    call.answer.mutable_reactors()->set_count(2);
+    call.response.mutable_reactors()->set_first(is_a ? 0 : 32);
+    call.response.mutable_reactors()->set_count(2);
     if (call.request.step() == v1::ScanRequest::SESSIONS) {
-      call.answer.set_shards(2);
-      (*call.answer.mutable_matched_by_shard())[is_a || both_lead_shard_0 ? 0 : 1] =
+      call.response.set_shards(2);
+      (*call.response.mutable_matched_by_shard())[is_a || both_lead_shard_0 ? 0 : 1] =
           is_a || both_lead_shard_0 ? 1 : 0;
       if (!is_a && !both_lead_shard_0) return;
-      v1::ScanRow& row = *call.answer.add_rows();
+      v1::ScanRow& row = *call.response.add_rows();
       row.set_client_id("meter");
       row.set_durable(true);
       row.set_connection(net::ConnectionHandle(33, 0, 1).raw());
       row.set_queued(9);
     }
-    if (call.request.client_ids_size() > 0) call.answer.add_sessions()->set_client_id("meter");
+    if (call.request.client_ids_size() > 0) call.response.add_sessions()->set_client_id("meter");
     if (call.request.connections_size() > 0 && is_connected) {
-      v1::Client& client = *call.answer.add_clients();
+      v1::Client& client = *call.response.add_clients();
       client.set_client_id("meter");
       client.set_node(call.node);
       client.set_inflight(2);

@@ -64,7 +64,7 @@ TEST(TenantScope, AStoredPublisherKeepsItsUserAndFile) {
 
 TEST(TenantScope, RequestsAndErrorsHaveLocalNames) {
   FakeCalls calls;
-  const CallTable table = calls.Table();
+  const CallTable& table = calls.Table();
   const Call& get = *table.FindMethod("GetClient");
   v1::GetClientRequest request;
   v1::Client client;

@@ -25,7 +25,7 @@ namespace {
 const CallTable& Table() {
   static const CallTable table = [] {
     CallTable made;
-    made.Describe(tern::admin::AdminService());
+    made.Describe(tern::admin::rpc::ListClients.service);
     return made;
   }();
   return table;

@@ -31,7 +31,7 @@ tern_optimise_less(-O1 ${targets} tern_hook_proto)
 
 # Startup, configuration and the admin API. -Og compiles faster than any other level, even -O0.
 tern_find_targets(targets storage/home "cluster/(bootstrap|question|snapshot)"
-  "broker/(admin.*|config|metrics|net/dial|node|recovery|store/upgrade|streams/definitions)")
+  "broker/(admin.*|config|metrics|net/dial|node|reconcile|recovery|store/upgrade|streams/definitions)")
 tern_optimise_less(-Og ${targets} tern_proto)
 
 # g++ takes the move of an empty absl::InlinedVector, as in a request::Publish, for a read of uninitialized memory.

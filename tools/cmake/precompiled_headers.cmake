@@ -8,7 +8,7 @@ set(tern_standard_headers
   <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <deque> <filesystem> <fstream> <functional>
   <future> <map> <memory> <mutex> <optional> <random> <set> <span> <string> <string_view> <thread> <unordered_map>
   <utility> <variant> <vector>)
-tern_find_targets(tern_admin_api_users "broker/(admin/.*|metrics|node)")
+tern_find_targets(tern_admin_api_users "broker/(admin/.*|metrics|node|reconcile)")
 list(REMOVE_ITEM tern_admin_api_users tern_admin_http tern_admin_page)
 
 # Makes `target` compile the headers, for itself and for others.

@@ -2,7 +2,6 @@ tern_library(tern_admin_accounts
   SOURCES
     account_calls.cc
     account_service.cc
-    cluster_account_calls.cc
     file_calls.cc
     messages.cc
     user_deletion.cc

@@ -1,13 +1,12 @@
 #include "broker/admin/accounts/account_calls.h"
 
 #include <charconv>
-#include <chrono>
 #include <type_traits>
 
 #include "broker/admin/accounts/account_service.h"
 #include "broker/admin/accounts/messages.h"
 #include "broker/admin/accounts/table_page.h"
-#include "broker/admin/calls/ask.h"
+#include "broker/admin/nodes/in_force.h"
 #include "broker/tenancy/names.h"
 
 namespace tern::admin {
@@ -80,120 +79,119 @@ Outcome ReadStatus(const AccountService& service, const v1::GetAccountStatusRequ
   return {};
 }
 
-class CallAdder {
- public:
-  CallAdder(AccountService& service, bool standalone, CallTable& table)
-      : service_(service), standalone_(standalone), table_(table) {}
-
+void AddAccountReads(AccountService& service, Cluster& cluster) {
   // `read` takes the accounts, the request and the response.
-  template <typename Request, typename Response, typename Read>
-  void AddRead(const char* method, Read read) {
-    table_.Add<Request, Response>(
-        method, [&service = service_, read](const Request& request, Response& response) {
-          if (Outcome outcome = service.CheckLease(); !outcome.done()) return outcome;
-          return read(*service.source().Get(), request, response);
-        });
-  }
-
-  // `add_edits` takes the request and the change.
-  template <typename Request, typename AddEditsOf>
-  void AddChange(const char* method, AddEditsOf add_edits) {
-    table_.Add<Request, v1::AccountRevision>(
-        method, [&service = service_, standalone = standalone_, add_edits](
-                    const Request& request, v1::AccountRevision& response) {
-          accounts::Change change{auth::GetUnixSeconds(), {}};
-          std::uint64_t revision = 0;
-          Outcome outcome = add_edits(request, change);
-          if (outcome.done()) outcome = service.Commit(change, revision);
-          if (outcome.done() && standalone) outcome = AwaitEnforcedHere(service, revision);
-          response.set_revision(revision);
-          return outcome;
-        });
-  }
-
- private:
-  AccountService& service_;
-  const bool standalone_;
-  CallTable& table_;
-};
-
-void AddAccountReads(CallAdder& adder) {
-  using List = v1::ListAccountsRequest;
-  adder.AddRead<List, v1::ListUsersResponse>("ListUsers", [](auto& all, auto& request, auto& page) {
+  const auto add = [&](auto method, auto read) {
+    cluster.Add(method, [&service, read](const auto& request, auto& response) {
+      if (Outcome outcome = service.CheckLease(); !outcome.done()) return outcome;
+      return read(*service.source().Get(), request, response);
+    });
+  };
+  const auto list_users = [](auto& all, auto& request, auto& page) {
     return ReadPage(all.users, request, *page.mutable_users(), *page.mutable_next());
-  });
-  adder.AddRead<List, v1::ExportUsersResponse>(
-      "ExportUsers", [](auto& all, auto& request, auto& page) {
-        return ReadPage(all.users, request, *page.mutable_users(), *page.mutable_next());
-      });
-  adder.AddRead<List, v1::ListRolesResponse>("ListRoles", [](auto& all, auto& request, auto& page) {
+  };
+  add(rpc::ListUsers, list_users);
+  add(rpc::ExportUsers, list_users);
+  add(rpc::ListRoles, [](auto& all, auto& request, auto& page) {
     return ReadPage(all.roles, request, *page.mutable_roles(), *page.mutable_next());
   });
-  adder.AddRead<List, v1::ListBansResponse>("ListBans", [](auto& all, auto& request, auto& page) {
+  add(rpc::ListBans, [](auto& all, auto& request, auto& page) {
     return ReadPage(all.bans, request, *page.mutable_bans(), *page.mutable_next());
   });
-  adder.AddRead<v1::AccountName, v1::User>("GetUser", [](auto& all, auto& request, auto& user) {
+  add(rpc::GetUser, [](auto& all, auto& request, auto& user) {
     return ReadRow(all.users, "user", request, user);
   });
-  adder.AddRead<v1::AccountName, v1::Role>("GetRole", [](auto& all, auto& request, auto& role) {
+  add(rpc::GetRole, [](auto& all, auto& request, auto& role) {
     return ReadRow(all.roles, "role", request, role);
   });
+  cluster.Add(rpc::GetAccountStatus, std::bind_front(ReadStatus, std::cref(service)));
 }
 
-void AddAccountChanges(CallAdder& adder) {
-  const auto edit_user = [](Mode mode) {
-    return [mode](v1::ChangeUserRequest request, accounts::Change& change) {
-      if (Outcome outcome = HashRequestPassword(request); !outcome.done()) return outcome;
-      return AddEdits(request, mode, change);
-    };
+// The node handler of a change, which succeeds only on the directory's leader. `add_edits` takes
+// the request and the change.
+auto CommitEdits(AccountService& service, auto add_edits) {
+  return [&service, add_edits](const auto& request, v1::AccountRevision& response) {
+    accounts::Change change{auth::GetUnixSeconds(), {}};
+    std::uint64_t revision = 0;
+    Outcome outcome = add_edits(request, change);
+    if (outcome.done()) outcome = service.Commit(change, revision);
+    response.set_revision(revision);
+    return outcome;
   };
-  const auto edit_role = [](Mode mode) {
-    return [mode](const auto& request, auto& change) { return AddEdits(request, mode, change); };
+}
+
+constexpr auto kOnDirectoryLeader = [](const Cluster& cluster, auto method, const auto& request,
+                                       auto& response) {
+  return ChangeAccounts(cluster, method, request, response);
+};
+
+void AddUserChanges(AccountService& service, Cluster& cluster) {
+  const auto commit = [&service](Mode mode) {
+    return CommitEdits(service, [mode](v1::ChangeUserRequest request, accounts::Change& change) {
+      Outcome outcome = HashRequestPassword(request);
+      return outcome.done() ? AddEdits(request, mode, change) : outcome;
+    });
   };
-  const auto edit = [](const auto& request, auto& change) { return AddEdits(request, change); };
-  adder.AddChange<v1::ChangeUserRequest>("CreateUser", edit_user(Mode::kCreate));
-  adder.AddChange<v1::ChangeUserRequest>("UpdateUser", edit_user(Mode::kUpdate));
-  adder.AddChange<v1::AccountName>("DeleteUser", [](const auto& request, auto& change) {
+  // The queried node hashes the password, so that no other one sees it.
+  const auto hash_and_change = [](const Cluster& all, auto method, v1::ChangeUserRequest request,
+                                  v1::AccountRevision& response) {
+    Outcome outcome = HashRequestPassword(request);
+    return outcome.done() ? ChangeAccounts(all, method, request, response) : outcome;
+  };
+  const auto remove = [](const v1::AccountName& request, accounts::Change& change) {
     return AddEdit(
         accounts::UserEdit{
             .mode = Mode::kDelete, .name = request.name(), .tenant = request.tenant()},
         change);
-  });
-  adder.AddChange<v1::ChangeRoleRequest>("CreateRole", edit_role(Mode::kCreate));
-  adder.AddChange<v1::ChangeRoleRequest>("UpdateRole", edit_role(Mode::kUpdate));
-  adder.AddChange<v1::AccountName>("DeleteRole", [](const auto& request, auto& change) {
+  };
+  cluster.Add(rpc::CreateUser, commit(Mode::kCreate), hash_and_change);
+  cluster.Add(rpc::UpdateUser, commit(Mode::kUpdate), hash_and_change);
+  cluster.Add(rpc::DeleteUser, CommitEdits(service, remove),
+              std::bind_front(DeleteUser, std::cref(service)));
+}
+
+void AddOtherChanges(AccountService& service, Cluster& cluster) {
+  const auto commit_role = [&service](Mode mode) {
+    return CommitEdits(service, [mode](const auto& request, auto& change) {
+      return AddEdits(request, mode, change);
+    });
+  };
+  const auto remove_role = [](const v1::AccountName& request, accounts::Change& change) {
     if (!request.tenant().empty()) {
       return Outcome(Outcome::Kind::kInvalid, "tenant: roles are shared by all tenants");
     }
     return AddEdit(accounts::RoleEdit{Mode::kDelete, request.name()}, change);
-  });
-  adder.AddChange<v1::CreateBanRequest>("CreateBan", edit);
-  adder.AddChange<v1::DeleteBanRequest>("DeleteBan", edit);
-  adder.AddChange<v1::ImportAccountsRequest>("ImportAccounts", edit);
+  };
+  const auto commit = CommitEdits(
+      service, [](const auto& request, auto& change) { return AddEdits(request, change); });
+  const auto check_and_change = [&service](const Cluster& all,
+                                           const v1::ImportAccountsRequest& request,
+                                           v1::AccountRevision& response) {
+    for (const v1::StoredUser& user : request.users()) {
+      if (Outcome known = service.CheckTenant(user.tenant()); !known.done()) return known;
+    }
+    return ChangeAccounts(all, rpc::ImportAccounts, request, response);
+  };
+  cluster.Add(rpc::CreateRole, commit_role(Mode::kCreate), kOnDirectoryLeader);
+  cluster.Add(rpc::UpdateRole, commit_role(Mode::kUpdate), kOnDirectoryLeader);
+  cluster.Add(rpc::DeleteRole, CommitEdits(service, remove_role), kOnDirectoryLeader);
+  cluster.Add(rpc::CreateBan, commit, kOnDirectoryLeader);
+  cluster.Add(rpc::DeleteBan, commit, kOnDirectoryLeader);
+  cluster.Add(rpc::ImportAccounts, commit, check_and_change);
 }
 
 }  // namespace
 
-Outcome AwaitEnforcedHere(const AccountService& service, std::uint64_t revision) {
-  const auto end = std::chrono::steady_clock::now() + kPatience;
-  while (service.AwaitEnforced(revision) < revision) {
-    if (std::chrono::steady_clock::now() < end) continue;
-    return {Outcome::Kind::kTimeout,
-            "the change is committed and applies to new connections, but the node is overloaded "
-            "and is still checking its connected clients"};
-  }
-  return {};
+Outcome AwaitAccounts(const Cluster& cluster, std::uint64_t revision) {
+  v1::GetAccountStatusRequest request;
+  request.set_min_revision(std::to_string(revision));
+  return AwaitInForce(cluster, rpc::GetAccountStatus, request, revision);
 }
 
-void AddAccountCalls(AccountService& service, bool standalone, CallTable& table) {
-  table.Describe(*v1::User::descriptor()->file());
-  CallAdder adder(service, standalone, table);
-  AddAccountReads(adder);
-  AddAccountChanges(adder);
-  table.Add<v1::GetAccountStatusRequest, v1::AccountStatus>(
-      "GetAccountStatus", [&service](const auto& request, auto& status) {
-        return ReadStatus(service, request, status);
-      });
+void AddAccountCalls(AccountService& service, Cluster& cluster) {
+  AddAccountReads(service, cluster);
+  AddUserChanges(service, cluster);
+  AddOtherChanges(service, cluster);
 }
 
 }  // namespace tern::admin

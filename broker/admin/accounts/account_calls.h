@@ -3,27 +3,27 @@
 
 #include <cstdint>
 
-#include "broker/admin/api/call_table.h"
+#include "broker/admin/nodes/cluster.h"
+#include "ternmq/admin/v1/accounts.pb.h"
 
 namespace tern::admin {
 
 class AccountService;
-class Nodes;
 
-// Describes and adds the calls as this node executes them: changes succeed only on the leader.
-// `standalone`: a change also waits until it is in force.
-void AddAccountCalls(AccountService& service, bool standalone, CallTable& table);
+void AddAccountCalls(AccountService& service, Cluster& cluster);
 
-// Replaces the changes by calls that run on the leader and then wait for every node that is up.
-void AddClusterWideAccountCalls(AccountService& service, Nodes& nodes, CallTable& table);
+// Waits until this revision of the users, roles, bans and tenants is in force on all nodes.
+Outcome AwaitAccounts(const Cluster& cluster, std::uint64_t revision);
 
-// Wait until `revision` is in force on a standalone node, or on every node that is up.
-Outcome AwaitEnforcedHere(const AccountService& service, std::uint64_t revision);
-Outcome AwaitEnforcedEverywhere(const AccountService& service, Nodes& nodes,
-                                std::uint64_t revision);
+// Commits the change on the directory's leader, and returns when it is in force.
+Outcome ChangeAccounts(const Cluster& cluster, auto method, const auto& request, auto& response) {
+  Outcome outcome = cluster.CallDirectoryLeader(method, request, response);
+  return outcome.done() ? AwaitAccounts(cluster, response.revision()) : outcome;
+}
 
-// Makes DeleteUser delete the user's sessions too. After the calls for users, sessions and
-// searches.
-void AddUserDeletion(const AccountService& service, CallTable& table);
+// Deletes the user's sessions too.
+Outcome DeleteUser(const AccountService& service, const Cluster& cluster,
+                   const ternmq::admin::v1::AccountName& request,
+                   ternmq::admin::v1::AccountRevision& response);
 
 }  // namespace tern::admin

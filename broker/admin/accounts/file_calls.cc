@@ -9,7 +9,7 @@
 #include "broker/accounts/validation.h"
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/page.h"
-#include "broker/admin/nodes/cluster_calls.h"
+#include "broker/admin/nodes/routes.h"
 #include "broker/mqtt/utf8.h"
 #include "ternmq/admin/v1/accounts.pb.h"
 
@@ -140,9 +140,6 @@ void ListFileEntries(const auth::AccessSet&, const FilePaths&, const FileBans& b
 template <typename Response>
 Outcome ListFile(NodeCalls& node, const FilePaths& paths, const FileBans& bans,
                  const v1::ListFileRequest& request, Response& response) {
-  if (!request.node().empty() && request.node() != node.name()) {
-    return RejectUnknownNode(request.node());
-  }
   std::uint32_t first = 0;
   if (const std::string& cursor = request.cursor(); !cursor.empty()) {
     const char* const end = cursor.data() + cursor.size();
@@ -161,45 +158,16 @@ Outcome ListFile(NodeCalls& node, const FilePaths& paths, const FileBans& bans,
   return {};
 }
 
-template <typename Response>
-void AddFileCall(NodeCalls& node, const FilePaths& paths, const FileBans& bans, const char* method,
-                 CallTable& table) {
-  table.Add<v1::ListFileRequest, Response>(
-      method, [&node, paths, &bans](const auto& request, auto& response) {
-        return ListFile(node, paths, bans, request, response);
-      });
-}
-
-template <typename Response>
-void AddForwardedFileCall(Nodes& nodes, const char* method, CallTable& table) {
-  table.Add<v1::ListFileRequest, Response>(
-      method,
-      [&nodes, method, list_here = table.FindMethod(method)->run](
-          const v1::ListFileRequest& request, Response& response) -> Outcome {
-        if (request.node().empty()) return list_here(request, response);
-        const auto members = nodes.All();
-        if (!members) return TooSlow();
-        if (std::ranges::count(*members, request.node(), &Nodes::Place::name) == 0) {
-          return RejectUnknownNode(request.node());
-        }
-        return nodes.RunOn(request.node(), method, request, response);
-      });
-}
-
 }  // namespace
 
 void AddFileCalls(NodeCalls& node, const config::Settings& settings, const FileBans& bans,
-                  CallTable& table) {
-  const FilePaths paths(settings);
-  AddFileCall<v1::ListFileUsersResponse>(node, paths, bans, "ListFileUsers", table);
-  AddFileCall<v1::ListFileRulesResponse>(node, paths, bans, "ListFileRules", table);
-  AddFileCall<v1::ListFileBansResponse>(node, paths, bans, "ListFileBans", table);
-}
-
-void AddClusterWideFileCalls(Nodes& nodes, CallTable& table) {
-  AddForwardedFileCall<v1::ListFileUsersResponse>(nodes, "ListFileUsers", table);
-  AddForwardedFileCall<v1::ListFileRulesResponse>(nodes, "ListFileRules", table);
-  AddForwardedFileCall<v1::ListFileBansResponse>(nodes, "ListFileBans", table);
+                  Cluster& cluster) {
+  const auto list = [&node, paths = FilePaths(settings), &bans](const auto& request, auto& page) {
+    return ListFile(node, paths, bans, request, page);
+  };
+  cluster.Add(rpc::ListFileUsers, list, OnNamedNode());
+  cluster.Add(rpc::ListFileRules, list, OnNamedNode());
+  cluster.Add(rpc::ListFileBans, list, OnNamedNode());
 }
 
 }  // namespace tern::admin

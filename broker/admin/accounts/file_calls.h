@@ -8,9 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/admin/api/call_table.h"
 #include "broker/admin/calls/node_calls.h"
-#include "broker/admin/nodes/nodes.h"
 #include "broker/admission/ban_list.h"
 #include "broker/config/settings.h"
 
@@ -36,10 +34,8 @@ class FileBans {
   std::shared_ptr<const Entries> entries_ = std::make_shared<const Entries>();
 };
 
-// After AddAccountCalls(). `node` and `bans` outlive the table.
+// `node` and `bans` outlive the cluster's calls.
 void AddFileCalls(NodeCalls& node, const config::Settings& settings, const FileBans& bans,
-                  CallTable& table);
-// Forwards these calls to the node that their request names.
-void AddClusterWideFileCalls(Nodes& nodes, CallTable& table);
+                  Cluster& cluster);
 
 }  // namespace tern::admin

@@ -40,17 +40,13 @@ std::string MakeUnknownPassword() {
 
 class UserDeletion {
  public:
-  UserDeletion(const auth::AccountSource& accounts, const CallTable& table)
-      : accounts_(accounts),
-        get_user_(table.FindMethod("GetUser")->run),
-        update_user_(table.FindMethod("UpdateUser")->run),
-        delete_user_(table.FindMethod("DeleteUser")->run),
-        list_sessions_(table.FindMethod("ListSessions")->run),
-        delete_session_(table.FindMethod("DeleteSession")->run) {}
+  UserDeletion(const auth::AccountSource& accounts, const Cluster& cluster)
+      : accounts_(accounts), cluster_(cluster) {}
 
-  Outcome operator()(const v1::AccountName& request, v1::AccountRevision& response) const {
+  Outcome Run(const v1::AccountName& request, v1::AccountRevision& response) const {
     v1::User user;
-    if (Outcome outcome = get_user_(request, user); !outcome.done()) return outcome;
+    if (Outcome outcome = cluster_.Call(rpc::GetUser, request, user); !outcome.done())
+      return outcome;
     v1::ChangeUserRequest lock;
     lock.set_name(request.name());
     if (user.restricted() || user.disabled() || !user.client_id().empty() ||
@@ -60,9 +56,10 @@ class UserDeletion {
       // Disabling it would leave a ban behind (accounts/deletion.h).
       lock.set_password(MakeUnknownPassword());
     } else {
-      return delete_user_(request, response);  // It neither admits nor restricts anybody.
+      return ChangeAccounts(cluster_, rpc::DeleteUser, request,
+                            response);  // It neither admits nor restricts anybody.
     }
-    if (Outcome outcome = update_user_(lock, response); !outcome.done()) {
+    if (Outcome outcome = cluster_.Call(rpc::UpdateUser, lock, response); !outcome.done()) {
       if (outcome.kind() != Outcome::Kind::kTimeout) return outcome;
       return {outcome.kind(), "the user is not deleted yet; repeat the deletion. Locking it out: " +
                                   outcome.sentence()};
@@ -73,11 +70,10 @@ class UserDeletion {
               "the deletion. Cause: " +
                   outcome.sentence()};
     }
-    return delete_user_(request, response);
+    return ChangeAccounts(cluster_, rpc::DeleteUser, request, response);
   }
 
  private:
-  using Run = decltype(Call::run);
   using Deadline = std::chrono::steady_clock::time_point;
 
   [[nodiscard]] Outcome DeleteSessions(const v1::User& user) const {
@@ -88,7 +84,7 @@ class UserDeletion {
     Outcome outcome;
     while (std::chrono::steady_clock::now() < deadline) {
       v1::ListSessionsResponse page;
-      outcome = list_sessions_(request, page);
+      outcome = cluster_.Call(rpc::ListSessions, request, page);
       if (outcome.done() && !page.missing().empty()) {
         outcome = {Outcome::Kind::kUnavailable, page.missing(0).reason()};
       }
@@ -115,7 +111,7 @@ class UserDeletion {
         // A token can use the same name in another tenant.
         if (has_tenants && tenancy::SplitName(request.client_id()).tenant != tenant) continue;
         v1::DeleteSessionResponse response;
-        Outcome outcome = delete_session_(request, response);
+        Outcome outcome = cluster_.Call(rpc::DeleteSession, request, response);
         if (!outcome.done() && outcome.kind() != Outcome::Kind::kNotFound) return outcome;
       }
       return {};
@@ -129,18 +125,14 @@ class UserDeletion {
   }
 
   const auth::AccountSource& accounts_;
-  Run get_user_;
-  Run update_user_;
-  Run delete_user_;
-  Run list_sessions_;
-  Run delete_session_;
+  const Cluster& cluster_;
 };
 
 }  // namespace
 
-void AddUserDeletion(const AccountService& service, CallTable& table) {
-  table.Add<v1::AccountName, v1::AccountRevision>("DeleteUser",
-                                                  UserDeletion(service.source(), table));
+Outcome DeleteUser(const AccountService& service, const Cluster& cluster,
+                   const v1::AccountName& request, v1::AccountRevision& response) {
+  return UserDeletion(service.source(), cluster).Run(request, response);
 }
 
 }  // namespace tern::admin

@@ -132,20 +132,19 @@ class Api::Turn {
   bool taken_ = false;
 };
 
-Api::Api(CallTable table, std::shared_ptr<const admission::AdminTokens> tokens,
-         const auth::AccountSource* accounts)
+Api::Api(const CallTable& table, std::shared_ptr<const admission::AdminTokens> tokens,
+         const auth::AccountSource* accounts, QuorumStage report_quorum)
     : accounts_(accounts),
-      table_(std::move(table)),
-      description_(OpenApi(table_)),
+      report_quorum_(std::move(report_quorum)),
+      table_(&table),
+      description_(OpenApi(table)),
       tokens_(std::move(tokens)),
       refused_lines_(kRefusedLinesPerSecond) {
-  TERN_CHECK(table_.complete(), "what the proto file promises can be called");
+  TERN_CHECK(table.complete(), "what the proto file promises can be called");
 }
 
 Api::Api(std::function<std::string()> why_unavailable)
-    : why_unavailable_(std::move(why_unavailable)),
-      table_(),
-      refused_lines_(kRefusedLinesPerSecond) {}
+    : why_unavailable_(std::move(why_unavailable)), refused_lines_(kRefusedLinesPerSecond) {}
 
 Api::~Api() {
   Close();
@@ -199,7 +198,7 @@ HttpAnswer Api::Route(const HttpRequest& request, const Caller& caller) {
     if (verb == "GET") return {200, description_, {}};
     found.allowed = {"GET"};
   } else {
-    found = table_.Find(verb, request.path);
+    found = table_->Find(verb, request.path);
   }
   if (found.call == nullptr) {
     HttpAnswer answer = Refusal(
@@ -275,7 +274,8 @@ Outcome Api::Run(const CallTable::Found& found, const Caller& caller, const Http
   if (untyped && !body.empty()) return wrong_type;
   const auto answer = MakeMessage(found.call->method->output_type());
   Outcome outcome = ReadRequest(found, request.query, body, question);
-  if (outcome.done()) outcome = RunInScope(*found.call, caller, question, *answer);
+  const auto run = [&] { return RunInScope(*found.call, caller, question, *answer); };
+  if (outcome.done()) outcome = report_quorum_ ? report_quorum_(*found.call, *answer, run) : run();
   if (!outcome.done()) return outcome;
   using ternmq::admin::v1::PrometheusText;
   if (answer->GetDescriptor() == PrometheusText::descriptor()) {

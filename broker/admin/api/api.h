@@ -1,7 +1,7 @@
 // The admin API behind HTTP: who asks, what is asked, is it allowed; then the call, its answer as
 // JSON, and a line in the log for whatever changes something.
 //
-//   request -> token -> call -> role -> body -> message -> tenant -> run -> JSON
+//   request -> token -> call -> role -> body -> message -> quorum -> tenant -> run -> JSON
 //
 // Nothing of a request is looked at before its token is. Without tokens (neither admin.token_file
 // nor admin.jwt is set, and the port is a loopback address) everybody on this machine may do
@@ -59,9 +59,13 @@ struct HttpAnswer {
 
 class Api {
  public:
-  // `tokens` null: see above. `accounts` outlives this; null: there are no tenants.
-  Api(CallTable table, std::shared_ptr<const admission::AdminTokens> tokens,
-      const auth::AccountSource* accounts = nullptr);
+  // Runs a call by its last argument, and corrects the result if quorum is lost.
+  using QuorumStage = std::function<Outcome(const Call&, google::protobuf::Message& response,
+                                            const std::function<Outcome()>& run)>;
+
+  // `tokens` null: see above. `table` and `accounts` outlive this; null: there are no tenants.
+  Api(const CallTable& table, std::shared_ptr<const admission::AdminTokens> tokens,
+      const auth::AccountSource* accounts = nullptr, QuorumStage report_quorum = nullptr);
   // Has no calls: whoever is authenticated gets kUnavailable, with this reason.
   explicit Api(std::function<std::string()> why_unavailable);
   ~Api();
@@ -100,8 +104,9 @@ class Api {
 
   const std::function<std::string()> why_unavailable_;
   const auth::AccountSource* const accounts_ = nullptr;
-  const CallTable table_;
-  const std::string description_;  // of the API, see openapi.h
+  const QuorumStage report_quorum_;
+  const CallTable* const table_ = nullptr;  // null with why_unavailable_
+  const std::string description_;           // of the API, see openapi.h
   std::mutex large_answer_mutex_;
   mutable std::mutex mutex_;  // of what follows; held for a few moves
   std::condition_variable ended_;

@@ -18,7 +18,7 @@ bool IsField(std::string_view segment) {
 
 // The fields of the path if it is this call's.
 std::optional<QueryFields> Match(const Call& call, const std::vector<std::string_view>& path) {
-  if (call.path.size() != path.size()) return std::nullopt;
+  if (call.verb.empty() || call.path.size() != path.size()) return std::nullopt;
   QueryFields fields;
   for (std::size_t i = 0; i < path.size(); ++i) {
     const std::string& wanted = call.path[i];
@@ -35,43 +35,33 @@ std::optional<QueryFields> Match(const Call& call, const std::vector<std::string
 
 }  // namespace
 
-void CallTable::Describe(const google::protobuf::FileDescriptor& file) {
-  for (int s = 0; s < file.service_count(); ++s) {
-    for (int m = 0; m < file.service(s)->method_count(); ++m) {
-      const google::protobuf::MethodDescriptor* method = file.service(s)->method(m);
-      if (!method->options().HasExtension(ternmq::admin::v1::http)) continue;
-      const std::string& http = method->options().GetExtension(ternmq::admin::v1::http);
-      const std::size_t blank = http.find(' ');
-      TERN_CHECK(blank != std::string::npos, "http is a verb and a path");
-      Call& call = calls_.emplace_back();
-      call.verb = http.substr(0, blank);
-      for (const std::string_view segment : SplitPath(std::string_view(http).substr(blank + 1))) {
-        call.path.emplace_back(segment);
-      }
-      call.method = method;
+void CallTable::Describe(const std::string& service) {
+  const auto* const methods =
+      google::protobuf::DescriptorPool::generated_pool()->FindServiceByName(service);
+  TERN_CHECK(methods != nullptr, "the service's proto file is linked");
+  if (FindMethod(methods->method(0)->name()) != nullptr) return;
+  for (int m = 0; m < methods->method_count(); ++m) {
+    Call& call = calls_.emplace_back();
+    call.method = methods->method(m);
+    if (!call.method->options().HasExtension(ternmq::admin::v1::http)) continue;
+    const std::string& http = call.method->options().GetExtension(ternmq::admin::v1::http);
+    const std::size_t blank = http.find(' ');
+    TERN_CHECK(blank != std::string::npos, "http is a verb and a path");
+    call.verb = http.substr(0, blank);
+    for (const std::string_view segment : SplitPath(std::string_view(http).substr(blank + 1))) {
+      call.path.emplace_back(segment);
     }
   }
 }
 
-void CallTable::DescribeInternal(const google::protobuf::FileDescriptor& file,
-                                 const std::string& service) {
-  const google::protobuf::ServiceDescriptor& methods = *file.FindServiceByName(service);
-  for (int m = 0; m < methods.method_count(); ++m) calls_.emplace_back().method = methods.method(m);
-}
-
-void CallTable::Set(std::string_view method, const google::protobuf::Descriptor& request,
-                    const google::protobuf::Descriptor& answer, Run run) {
-  const Call* const call = FindMethod(method);
-  TERN_CHECK(call != nullptr, "a call is in the proto file");
-  TERN_CHECK(call->method->input_type() == &request && call->method->output_type() == &answer,
-             "a call takes and gives what the proto file says");
-  calls_[static_cast<std::size_t>(call - calls_.data())].run = std::move(run);
-}
-
-void CallTable::TakeBodies(std::string_view method, std::size_t bytes_max) {
-  const Call* const call = FindMethod(method);
-  TERN_CHECK(call != nullptr, "a call is in the proto file");
-  calls_[static_cast<std::size_t>(call - calls_.data())].body_bytes_max = bytes_max;
+Call& CallTable::Set(const char* service, const char* method, Call::Handler run_on_node,
+                     Call::Handler run) {
+  Describe(service);
+  Call& call = calls_[static_cast<std::size_t>(FindMethod(method) - calls_.data())];
+  TERN_CHECK(call.run == nullptr, "a method is added once");
+  call.run_on_node = std::move(run_on_node);
+  call.run = std::move(run);
+  return call;
 }
 
 CallTable::Found CallTable::Find(std::string_view verb, std::string_view path) const {
@@ -90,10 +80,6 @@ const Call* CallTable::FindMethod(std::string_view method) const {
   const auto call =
       std::ranges::find_if(calls_, [&](const Call& each) { return each.method->name() == method; });
   return call == calls_.end() ? nullptr : &*call;
-}
-
-const google::protobuf::FileDescriptor& AdminService() {
-  return *ternmq::admin::v1::Problem::descriptor()->file();
 }
 
 bool CallTable::complete() const {

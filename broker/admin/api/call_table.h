@@ -1,27 +1,22 @@
-// What can be called over HTTP: one table, made from the services of the proto files, from which
-// requests are routed and the description of the API is written.
+// The methods of the admin API. Requests are routed by this table, and the API's description is
+// written from it.
 //
-//   CallTable table;
-//   table.Describe(*v1::Client::descriptor()->file());
-//   table.Add<v1::GetClientRequest, v1::Client>("GetClient", [](const auto& request, auto& answer)
-//   {...});
-//
-// A further service is a further Describe(). Life: filled before the first request, then only read;
-// any thread. Calls run on the threads of the admin port.
+// Life: filled before the first request, then only read; any thread.
 #pragma once
+
+#include <ternmq/admin/v1/methods.h>
 
 #include <cstddef>
 #include <functional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "broker/admin/api/outcome.h"
 
 namespace google::protobuf {
-class Descriptor;
-class FileDescriptor;
 class Message;
 class MethodDescriptor;
 }  // namespace google::protobuf
@@ -32,12 +27,17 @@ namespace tern::admin {
 inline constexpr std::size_t kBodyBytesMax = std::size_t{4} << 20;
 
 struct Call {
-  std::string verb;               // "GET"
+  using Handler = std::function<Outcome(const google::protobuf::Message& request,
+                                        google::protobuf::Message& response)>;
+
+  std::string verb;               // "GET"; empty if the method has no HTTP route
   std::vector<std::string> path;  // "clients", "{client_id}": a field of the request
   const google::protobuf::MethodDescriptor* method = nullptr;
-  std::function<Outcome(const google::protobuf::Message& request,
-                        google::protobuf::Message& answer)>
-      run;
+  // Answers a user for the whole cluster.
+  Handler run;
+  // Answers for this node, and calls no other. Peers reach only this handler, so a forwarded call
+  // is never forwarded again. Null if the method has no part that belongs to one node.
+  Handler run_on_node;
   std::size_t body_bytes_max = kBodyBytesMax;
   // Of a call that changes nothing: whether the audit log has this request. Null: it has none.
   bool (*is_audited)(const google::protobuf::Message& request) = nullptr;
@@ -50,25 +50,14 @@ struct Call {
 
 class CallTable {
  public:
-  // Every method of the file's services that says `http`.
-  void Describe(const google::protobuf::FileDescriptor& file);
-
-  // A service without HTTP routes, for a table that only answers other nodes.
-  void DescribeInternal(const google::protobuf::FileDescriptor& file, const std::string& service);
-
-  // What a described method does. A name or a type that is not the method's breaks a promise.
-  template <typename Request, typename Answer>
-  void Add(std::string_view method,
-           std::function<Outcome(const Request& request, Answer& answer)> run) {
-    Set(method, *Request::descriptor(), *Answer::descriptor(),
-        [run = std::move(run)](const google::protobuf::Message& request,
-                               google::protobuf::Message& answer) {
-          return run(static_cast<const Request&>(request), static_cast<Answer&>(answer));
-        });
+  // Each method is added once. The result is valid until the next call. `run_on_node` may be null.
+  template <typename Request, typename Response>
+  Call& Add(rpc::Method<Request, Response> method, auto run_on_node, auto run) {
+    return Set(method.service, method.name, EraseTypes<Request, Response>(std::move(run_on_node)),
+               EraseTypes<Request, Response>(std::move(run)));
   }
-
-  // A described method takes so much.
-  void TakeBodies(std::string_view method, std::size_t bytes_max);
+  // Lists the service's methods without handlers, unless they are listed already.
+  void Describe(const std::string& service);
 
   struct Found {
     const Call* call = nullptr;
@@ -81,22 +70,26 @@ class CallTable {
   // By its name in the proto file; null: there is none.
   [[nodiscard]] const Call* FindMethod(std::string_view method) const;
 
-  // All of them can be called.
+  // Every service that has one handler has all.
   [[nodiscard]] bool complete() const;
   [[nodiscard]] const std::vector<Call>& calls() const { return calls_; }
-  // To wrap what they do.
-  [[nodiscard]] std::vector<Call>& calls() { return calls_; }
 
  private:
-  using Run = decltype(Call::run);
+  template <typename Request, typename Response, typename Handler>
+  static Call::Handler EraseTypes(Handler handler) {
+    if constexpr (std::is_null_pointer_v<Handler>) {
+      return nullptr;
+    } else {
+      return [handler = std::move(handler)](const google::protobuf::Message& request,
+                                            google::protobuf::Message& response) -> Outcome {
+        return handler(static_cast<const Request&>(request), static_cast<Response&>(response));
+      };
+    }
+  }
 
-  void Set(std::string_view method, const google::protobuf::Descriptor& request,
-           const google::protobuf::Descriptor& answer, Run run);
+  Call& Set(const char* service, const char* method, Call::Handler run_on_node, Call::Handler run);
 
-  std::vector<Call> calls_;  // in the order of the proto files
+  std::vector<Call> calls_;  // within a service, in the order of its proto file
 };
-
-// The file of the admin service, ternmq/admin/v1/admin.proto.
-[[nodiscard]] const google::protobuf::FileDescriptor& AdminService();
 
 }  // namespace tern::admin

@@ -4,6 +4,7 @@
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/timestamp.pb.h>
 
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -99,7 +100,14 @@ class Writer {
     document["info"] = {{"title", "TernMQ admin API"}, {"version", config::Version()}};
     document["servers"] = Json::array({{{"url", "/api/v1"}}});
     document["security"] = Json::array({{{"token", Json::array()}}});
+    // The main service comes first, and the others by name.
+    std::multimap<std::string, const Call*> sorted;
     for (const Call& call : table_.calls()) {
+      const std::string service(call.method->service()->name());
+      if (!call.verb.empty()) sorted.emplace(service == "Admin" ? "" : service, &call);
+    }
+    for (const auto& entry : sorted) {
+      const Call& call = *entry.second;
       std::string path;
       for (const std::string& segment : call.path) path.append("/").append(segment);
       std::string verb = call.verb;

@@ -7,11 +7,14 @@ tern_library(tern_admin_calls
     bridge_skip.cc
     client_calls.cc
     cluster_calls.cc
+    cluster_drain.cc
+    cluster_traces.cc
     export_calls.cc
     feed_calls.cc
     feeds.cc
     import_calls.cc
     node_calls.cc
+    node_pages.cc
     page.cc
     publish_calls.cc
     queue_calls.cc
@@ -20,6 +23,7 @@ tern_library(tern_admin_calls
     record_pages.cc
     retained_calls.cc
     session_calls.cc
+    shard_range.cc
     store_client.cc
     stored_message.cc
     subscription_calls.cc
@@ -27,7 +31,7 @@ tern_library(tern_admin_calls
     trace_calls.cc
     traces.cc
     will_calls.cc
-  DEPS tern_base tern_table tern_admin_api tern_admission tern_auth tern_config tern_mqtt tern_net tern_routing
+  DEPS tern_base tern_table tern_admin_api tern_admin_nodes tern_admission tern_auth tern_config tern_mqtt tern_net tern_routing
        tern_session tern_shard tern_leader tern_store_loop
        tern_life tern_directory
        tern_stream_definitions tern_tenancy

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "broker/admin/calls/ask_shards.h"
+#include "broker/admin/calls/list_search.h"
 #include "broker/admin/calls/node_calls.h"
+#include "broker/admin/calls/node_pages.h"
 #include "broker/admin/calls/page.h"
 #include "broker/admin/calls/row_writers.h"
 #include "broker/session/client.h"
@@ -92,8 +94,8 @@ void Show(const NodeCalls& node, const ClientFacts& facts, v1::Client& client) {
   client.set_node(node.name());
 }
 
-Outcome List(NodeCalls& node, const v1::ListClientsRequest& request,
-             v1::ListClientsResponse& answer) {
+Outcome ListOwnClients(NodeCalls& node, const v1::ListClientsRequest& request,
+                       v1::ListClientsResponse& answer) {
   const auto place = ParseCursor(request.cursor());
   FieldReader reader(place ? std::span<const std::uint8_t>(*place)
                            : std::span<const std::uint8_t>());
@@ -148,7 +150,7 @@ Outcome WithClient(NodeCalls& node, const std::string& client_id, Use use) {
   return *there ? Outcome() : nobody;
 }
 
-Outcome Get(NodeCalls& node, const v1::GetClientRequest& request, v1::Client& answer) {
+Outcome GetOwnClient(NodeCalls& node, const v1::GetClientRequest& request, v1::Client& answer) {
   const auto found = std::make_shared<std::vector<ClientFacts>>();
   Outcome outcome = WithClient(node, request.client_id(), [found](const session::Client& client) {
     if (auto facts = client.Facts()) found->push_back(std::move(*facts));
@@ -158,6 +160,52 @@ Outcome Get(NodeCalls& node, const v1::GetClientRequest& request, v1::Client& an
   if (!Complete(node, *found)) return TooSlow();
   Show(node, found->front(), answer);
   return {};
+}
+
+Outcome ListClients(const Cluster& cluster, const v1::ListClientsRequest& request,
+                    v1::ListClientsResponse& response) {
+  v1::SearchClientsRequest search = MakeListSearch(request);
+  // The cursor of the plain list counts the connections of all tenants.
+  if (search.ByteSizeLong() != 0 || !request.tenant().empty()) {
+    search.set_state("connected");
+    return RunListSearch(cluster, search, request, response, [&](v1::ClientSummary& row) {
+      if (row.has_connection()) response.add_clients()->Swap(row.mutable_connection());
+    });
+  }
+  std::vector<std::string> up;
+  if (Outcome listing = cluster.ListUp(up); !listing.done()) return listing;
+  const auto read = [&](const std::string& part, auto& page_request, auto& page, auto& node) {
+    node = part;
+    return CallForPage(cluster, node, rpc::ListClients, page_request, page);
+  };
+  return ListParts(up, up.size() > 1, read, &v1::ListClientsResponse::clients_size, request,
+                   response);
+}
+
+// A client is connected to at most one node.
+constexpr auto kOnNodeOfClient = [](const Cluster& cluster, auto method, const auto& request,
+                                    auto& response) {
+  auto replies = cluster.CallAll(method, request);
+  for (auto& reply : replies) {
+    if (!reply.done()) continue;
+    response.Swap(&reply.response);
+    return Outcome();
+  }
+  return replies.ExplainNotFound("client " + request.client_id());
+};
+
+// The node of a durable client may host no replica of its session, so the shard's leader is asked.
+Outcome GetClient(const Cluster& cluster, const v1::GetClientRequest& request, v1::Client& client) {
+  Outcome found = kOnNodeOfClient(cluster, rpc::GetClient, request, client);
+  if (!found.done() || !client.durable()) return found;
+  v1::GetSessionRequest get;
+  get.set_client_id(request.client_id());
+  v1::Session session;
+  if (!cluster.Call(rpc::GetSession, get, session).done()) return found;
+  client.set_subscriptions(session.subscriptions());
+  client.set_queued(session.queued() - std::min(session.queued(), client.inflight()));
+  client.set_dropped(session.dropped());
+  return found;
 }
 
 }  // namespace
@@ -174,16 +222,13 @@ Outcome KickClient(NodeCalls& node, const std::string& client_id) {
   });
 }
 
-void AddClientCalls(NodeCalls& node, CallTable& table) {
-  table.Add<v1::ListClientsRequest, v1::ListClientsResponse>(
-      "ListClients",
-      [&node](const auto& request, auto& answer) { return List(node, request, answer); });
-  table.Add<v1::GetClientRequest, v1::Client>(
-      "GetClient",
-      [&node](const auto& request, auto& answer) { return Get(node, request, answer); });
-  table.Add<v1::KickClientRequest, v1::KickClientResponse>(
-      "KickClient",
-      [&node](const auto& request, auto&) { return KickClient(node, request.client_id()); });
+void AddClientCalls(NodeCalls& node, Cluster& cluster) {
+  cluster.Add(rpc::ListClients, node.Bind(ListOwnClients), ListClients);
+  cluster.Add(rpc::GetClient, node.Bind(GetOwnClient), GetClient);
+  const auto kick = [&node](const auto& request, auto&) {
+    return KickClient(node, request.client_id());
+  };
+  cluster.Add(rpc::KickClient, kick, kOnNodeOfClient);
 }
 
 }  // namespace tern::admin

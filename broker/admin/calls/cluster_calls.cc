@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/cluster_drain.h"
 #include "broker/admin/calls/node_calls.h"
 #include "cluster/life/duties.h"
 #include "ternmq/admin/v1/admin.pb.h"
@@ -96,13 +97,6 @@ Outcome Change(NodeCalls& node, const std::string& name, Duty duty) {
   return TooSlow();
 }
 
-template <typename Request, typename Response>
-void AddChange(NodeCalls& node, CallTable& table, const char* name, Duty duty) {
-  table.Add<Request, Response>(name, [&node, duty](const auto& request, auto&) {
-    return Change(node, request.name(), duty);
-  });
-}
-
 Outcome RefuseLastServingNode(NodeCalls& node, const std::string& name) {
   const replica::ClusterMembership* const cluster = node.store().first().cluster();
   if (cluster == nullptr) return Alone();
@@ -115,20 +109,20 @@ Outcome RefuseLastServingNode(NodeCalls& node, const std::string& name) {
 
 }  // namespace
 
-void AddClusterCalls(NodeCalls& node, CallTable& table) {
-  table.Add<v1::DrainMemberRequest, v1::DrainMemberResponse>(
-      "DrainMember", [&node, turn = std::make_shared<std::mutex>()](const auto& request, auto&) {
-        // One at a time, so that each check sees the drains before it.
-        const std::scoped_lock lock(*turn);
-        Outcome allowed = request.force() ? Outcome() : RefuseLastServingNode(node, request.name());
-        return allowed.done() ? Change(node, request.name(), Duty::kDraining) : allowed;
-      });
-  AddChange<v1::ResumeMemberRequest, v1::ResumeMemberResponse>(node, table, "ResumeMember",
-                                                               Duty::kFull);
-  AddChange<v1::RemoveMemberRequest, v1::RemoveMemberResponse>(node, table, "RemoveMember",
-                                                               Duty::kLeaving);
-  table.Add<v1::ListMembersRequest, v1::ListMembersResponse>(
-      "ListMembers", [&node](const auto&, auto& answer) { return List(node, answer); });
+void AddClusterCalls(NodeCalls& node, Cluster& cluster) {
+  const auto drain = [&node, turn = std::make_shared<std::mutex>()](const auto& request, auto&) {
+    // One at a time, so that each check sees the drains before it.
+    const std::scoped_lock lock(*turn);
+    Outcome allowed = request.force() ? Outcome() : RefuseLastServingNode(node, request.name());
+    return allowed.done() ? Change(node, request.name(), Duty::kDraining) : allowed;
+  };
+  const auto change_to = [&node](Duty duty) {
+    return [&node, duty](const auto& request, auto&) { return Change(node, request.name(), duty); };
+  };
+  cluster.Add(rpc::DrainMember, drain, DrainThroughLeader);
+  cluster.Add(rpc::ResumeMember, change_to(Duty::kFull));
+  cluster.Add(rpc::RemoveMember, change_to(Duty::kLeaving));
+  cluster.Add(rpc::ListMembers, [&node](const auto&, auto& answer) { return List(node, answer); });
 }
 
 }  // namespace tern::admin

@@ -11,6 +11,7 @@
 #include "broker/admin/calls/queue_reader.h"
 #include "broker/admin/calls/retained.h"
 #include "broker/admin/calls/stored_message.h"
+#include "broker/admin/nodes/routes.h"
 #include "broker/routing/dollar_filter.h"
 #include "broker/store/protocol/shard_map.h"
 #include "broker/streams/subscription.h"
@@ -185,13 +186,9 @@ Outcome ExportRetained(NodeCalls& node, const v1::ExportRetainedRequest& request
 
 }  // namespace
 
-void AddExportCalls(NodeCalls& node, CallTable& table) {
-  table.Add<v1::ExportSessionRequest, v1::ExportSessionResponse>(
-      "ExportSession",
-      [&node](const auto& request, auto& answer) { return ExportSession(node, request, answer); });
-  table.Add<v1::ExportRetainedRequest, v1::ExportRetainedResponse>(
-      "ExportRetained",
-      [&node](const auto& request, auto& answer) { return ExportRetained(node, request, answer); });
+void AddExportCalls(NodeCalls& node, Cluster& cluster) {
+  cluster.Add(rpc::ExportSession, node.Bind(ExportSession), OnShardLeader());
+  cluster.Add(rpc::ExportRetained, node.Bind(ExportRetained));
 }
 
 }  // namespace tern::admin

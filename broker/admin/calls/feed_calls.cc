@@ -9,6 +9,7 @@
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/stored_message.h"
+#include "broker/admin/nodes/routes.h"
 #include "broker/mqtt/topic.h"
 #include "ternmq/admin/v1/feed.pb.h"
 
@@ -119,18 +120,33 @@ Outcome ReadFeed(NodeCalls& node, const v1::ReadFeedRequest& request, bool all_p
   return {};
 }
 
+// Each message is tapped once, on the node that routes it.
+void MergeFeeds(const Replies<v1::ReadFeedRequest, v1::ReadFeedResponse>& replies,
+                v1::ReadFeedResponse& response) {
+  auto& messages = *response.mutable_messages();
+  for (const auto& reply : replies) {
+    messages.MergeFrom(reply.response.messages());
+    response.set_skipped(response.skipped() + reply.response.skipped());
+  }
+  const auto get_time = [](const v1::FeedMessage* message) {
+    return std::pair(message->time().seconds(), message->time().nanos());
+  };
+  std::stable_sort(messages.pointer_begin(), messages.pointer_end(),
+                   [&](auto* left, auto* right) { return get_time(left) < get_time(right); });
+}
+
 }  // namespace
 
-void AddFeedCalls(NodeCalls& node, CallTable& table) {
-  table.Describe(*v1::FeedMessage::descriptor()->file());
-  table.Add<v1::ReadFeedRequest, v1::ReadFeedResponse>(
-      "ReadFeed", [&node](const auto& request, auto& response) {
-        return ReadFeed(node, request, /*all_payloads=*/false, response);
-      });
-  table.Add<v1::ReadFeedRequest, v1::ReadFeedResponse>(
-      "ExportFeed", [&node](const auto& request, auto& response) {
-        return ReadFeed(node, request, /*all_payloads=*/true, response);
-      });
+void AddFeedCalls(NodeCalls& node, Cluster& cluster) {
+  const auto read_own = [&node](bool all_payloads) {
+    return [&node, all_payloads](const auto& request, auto& response) {
+      return ReadFeed(node, request, all_payloads, response);
+    };
+  };
+  // A silent node must not stall the feed of the others for long.
+  const auto read_all = OnAllNodes(MergeFeeds, std::chrono::seconds(2));
+  cluster.Add(rpc::ReadFeed, read_own(/*all_payloads=*/false), read_all);
+  cluster.Add(rpc::ExportFeed, read_own(/*all_payloads=*/true), read_all);
 }
 
 }  // namespace tern::admin

@@ -242,8 +242,8 @@ std::optional<v1::ImportedSession> ReadImportedSize(const replica::ShardLoop& lo
   return size;
 }
 
-Outcome Import(NodeCalls& node, const v1::ImportSessionsRequest& request,
-               v1::ImportSessionsResponse& answer) {
+Outcome ImportOwnSessions(NodeCalls& node, const v1::ImportSessionsRequest& request,
+                          v1::ImportSessionsResponse& answer) {
   if (request.sessions_size() > kSessionsMax) {
     return Problem("sessions: expected at most " + std::to_string(kSessionsMax));
   }
@@ -304,9 +304,28 @@ Outcome ImportRetained(NodeCalls& node, const v1::ImportRetainedRequest& request
   return some.empty() ? Outcome() : SetRetained(node, some);
 }
 
-// In JSON a message takes a third more than as a packet; others may be with it.
-std::size_t LongestImport(const config::Mqtt& settings) {
-  return std::max<std::size_t>(kBodyBytesMax, settings.max_packet_size / 3 * 4 + (2U << 20U));
+Outcome ImportSessionsAnywhere(const Cluster& cluster, const v1::ImportSessionsRequest& request,
+                               v1::ImportSessionsResponse& response) {
+  std::vector<std::string> client_ids;
+  for (const auto& each : request.sessions()) client_ids.push_back(each.session().client_id());
+  std::map<std::string, std::vector<int>> groups;
+  if (Outcome found = GroupByLeader(cluster, client_ids, groups); !found.done()) return found;
+  // This spares a copy of the payloads.
+  if (groups.size() == 1) {
+    return cluster.CallNode(groups.begin()->first, rpc::ImportSessions, request, response);
+  }
+  while (response.sessions_size() < request.sessions_size()) response.add_sessions();
+  for (const auto& [node, indices] : groups) {
+    v1::ImportSessionsRequest part;
+    for (const int index : indices) *part.add_sessions() = request.sessions(index);
+    v1::ImportSessionsResponse imported;
+    Outcome outcome = cluster.CallNode(node, rpc::ImportSessions, part, imported);
+    if (!outcome.done()) return outcome;
+    for (int i = 0; const int index : indices) {
+      response.mutable_sessions(index)->Swap(imported.mutable_sessions(i++));
+    }
+  }
+  return {};
 }
 
 Outcome OutcomeOf(StoreClient::Imported imported) {
@@ -363,16 +382,27 @@ Outcome NodeProblem(const std::vector<Outcome>& imported) {
   return {};
 }
 
-void AddImportCalls(NodeCalls& node, CallTable& table) {
-  table.Add<v1::ImportSessionsRequest, v1::ImportSessionsResponse>(
-      "ImportSessions",
-      [&node](const auto& request, auto& answer) { return Import(node, request, answer); });
-  table.Add<v1::ImportRetainedRequest, v1::ImportRetainedResponse>(
-      "ImportRetained",
-      [&node](const auto& request, auto&) { return ImportRetained(node, request); });
-  for (const char* const method : {"ImportSessions", "ImportRetained"}) {
-    table.TakeBodies(method, LongestImport(node.settings()));
-  }
+// In JSON a message takes a third more than as a packet; others may be with it.
+std::size_t LongestImport(const config::Mqtt& settings) {
+  return std::max<std::size_t>(kBodyBytesMax, settings.max_packet_size / 3 * 4 + (2U << 20U));
+}
+
+Outcome GroupByLeader(const Cluster& cluster, const std::vector<std::string>& client_ids,
+                      std::map<std::string, std::vector<int>>& groups) {
+  std::vector<std::string> leaders;
+  Outcome found = cluster.FindClientLeaders(client_ids, leaders);
+  for (int i = 0; const std::string& leader : leaders) groups[leader].push_back(i++);
+  return found;
+}
+
+void AddImportCalls(NodeCalls& node, Cluster& cluster) {
+  const auto import_retained = [&node](const auto& request, auto&) {
+    return ImportRetained(node, request);
+  };
+  const std::size_t bytes_max = LongestImport(node.settings());
+  cluster.Add(rpc::ImportSessions, node.Bind(ImportOwnSessions), ImportSessionsAnywhere)
+      .body_bytes_max = bytes_max;
+  cluster.Add(rpc::ImportRetained, import_retained).body_bytes_max = bytes_max;
 }
 
 }  // namespace tern::admin

@@ -19,19 +19,19 @@ NodeCalls::NodeCalls(std::string name, const StoreClient::Environment& environme
       traces_(client_.loop(), [this](const Traces::Set& running) { UseTraces(running); }),
       feeds_(client_.loop(), ListFeedSources()) {}
 
-void NodeCalls::AddTo(CallTable& table) {
-  AddClientCalls(*this, table);
-  AddClusterCalls(*this, table);
-  AddSessionCalls(*this, table);
-  AddQueueCalls(*this, table);
-  AddSubscriptionCalls(*this, table);
-  AddRetainedCalls(*this, table);
-  AddPublishCalls(*this, table);
-  AddTraceCalls(*this, table);
-  AddFeedCalls(*this, table);
-  AddExportCalls(*this, table);
-  AddImportCalls(*this, table);
-  AddWillCalls(*this, table);
+void NodeCalls::AddTo(Cluster& cluster) {
+  AddClientCalls(*this, cluster);
+  AddClusterCalls(*this, cluster);
+  AddSessionCalls(*this, cluster);
+  AddQueueCalls(*this, cluster);
+  AddSubscriptionCalls(*this, cluster);
+  AddRetainedCalls(*this, cluster);
+  AddPublishCalls(*this, cluster);
+  AddTraceCalls(*this, cluster);
+  AddFeedCalls(*this, cluster);
+  AddExportCalls(*this, cluster);
+  AddImportCalls(*this, cluster);
+  AddWillCalls(*this, cluster);
 }
 
 std::optional<std::uint32_t> NodeCalls::ReactorOf(net::ConnectionHandle connection) const {

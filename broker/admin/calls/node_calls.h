@@ -11,6 +11,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -19,10 +21,10 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/admin/api/call_table.h"
 #include "broker/admin/calls/feeds.h"
 #include "broker/admin/calls/store_client.h"
 #include "broker/admin/calls/traces.h"
+#include "broker/admin/nodes/cluster.h"
 #include "broker/admission/disk_gauge.h"
 #include "broker/auth/account_source.h"
 #include "broker/auth/state_topic.h"
@@ -41,8 +43,10 @@ class NodeCalls {
   NodeCalls(const NodeCalls&) = delete;
   NodeCalls& operator=(const NodeCalls&) = delete;
 
-  // The table has the admin service; this outlives it.
-  void AddTo(CallTable& table);
+  // This outlives the cluster's calls.
+  void AddTo(Cluster& cluster);
+  // Makes a node handler of a function that takes this first.
+  [[nodiscard]] auto Bind(auto handler) { return std::bind_front(handler, std::ref(*this)); }
 
   void Start() { client_.loop().Start(); }
   void Stop();
@@ -114,20 +118,24 @@ std::vector<Outcome> ImportSessions(NodeCalls& node, std::vector<StoreClient::Im
 // The first that is wrong with the node. A conflict is not: it is about one client alone.
 Outcome NodeProblem(const std::vector<Outcome>& imported);
 
-// The cursor with which ListSubscriptions continues at the beginning of a shard.
-[[nodiscard]] std::string MakeSubscriptionCursor(std::uint32_t shard);
+// For a restore: the indices of `client_ids`, by the leader of their shards.
+Outcome GroupByLeader(const Cluster& cluster, const std::vector<std::string>& client_ids,
+                      std::map<std::string, std::vector<int>>& groups);
 
-void AddClientCalls(NodeCalls& node, CallTable& table);
-void AddClusterCalls(NodeCalls& node, CallTable& table);
-void AddSessionCalls(NodeCalls& node, CallTable& table);
-void AddQueueCalls(NodeCalls& node, CallTable& table);
-void AddSubscriptionCalls(NodeCalls& node, CallTable& table);
-void AddRetainedCalls(NodeCalls& node, CallTable& table);
-void AddPublishCalls(NodeCalls& node, CallTable& table);
-void AddTraceCalls(NodeCalls& node, CallTable& table);
-void AddFeedCalls(NodeCalls& node, CallTable& table);
-void AddExportCalls(NodeCalls& node, CallTable& table);
-void AddImportCalls(NodeCalls& node, CallTable& table);
-void AddWillCalls(NodeCalls& node, CallTable& table);
+// Of the body of a request that restores messages.
+[[nodiscard]] std::size_t LongestImport(const config::Mqtt& settings);
+
+void AddClientCalls(NodeCalls& node, Cluster& cluster);
+void AddClusterCalls(NodeCalls& node, Cluster& cluster);
+void AddSessionCalls(NodeCalls& node, Cluster& cluster);
+void AddQueueCalls(NodeCalls& node, Cluster& cluster);
+void AddSubscriptionCalls(NodeCalls& node, Cluster& cluster);
+void AddRetainedCalls(NodeCalls& node, Cluster& cluster);
+void AddPublishCalls(NodeCalls& node, Cluster& cluster);
+void AddTraceCalls(NodeCalls& node, Cluster& cluster);
+void AddFeedCalls(NodeCalls& node, Cluster& cluster);
+void AddExportCalls(NodeCalls& node, Cluster& cluster);
+void AddImportCalls(NodeCalls& node, Cluster& cluster);
+void AddWillCalls(NodeCalls& node, Cluster& cluster);
 
 }  // namespace tern::admin

@@ -174,10 +174,10 @@ Outcome Publish(NodeCalls& node, const v1::PublishRequest& request, v1::PublishR
 
 }  // namespace
 
-void AddPublishCalls(NodeCalls& node, CallTable& table) {
-  table.Add<v1::PublishRequest, v1::PublishResponse>(
-      "Publish",
-      [&node](const auto& request, auto& answer) { return Publish(node, request, answer); });
+void AddPublishCalls(NodeCalls& node, Cluster& cluster) {
+  cluster.Add(rpc::Publish, [&node](const auto& request, auto& response) {
+    return Publish(node, request, response);
+  });
 }
 
 }  // namespace tern::admin

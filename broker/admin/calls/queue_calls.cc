@@ -7,6 +7,7 @@
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/page.h"
 #include "broker/admin/calls/queue_reader.h"
+#include "broker/admin/nodes/routes.h"
 #include "broker/store/protocol/shard_map.h"
 
 namespace tern::admin {
@@ -74,11 +75,11 @@ Outcome ListQueuedMessages(replica::ShardLoop& store, const v1::ListQueuedMessag
 
 }  // namespace
 
-void AddQueueCalls(NodeCalls& node, CallTable& table) {
-  table.Add<v1::ListQueuedMessagesRequest, v1::ListQueuedMessagesResponse>(
-      "ListQueuedMessages", [&node](const auto& request, auto& response) {
-        return ListQueuedMessages(node.store().OfClient(request.client_id()), request, response);
-      });
+void AddQueueCalls(NodeCalls& node, Cluster& cluster) {
+  const auto list = [&node](const auto& request, auto& response) {
+    return ListQueuedMessages(node.store().OfClient(request.client_id()), request, response);
+  };
+  cluster.Add(rpc::ListQueuedMessages, list, OnShardLeader());
 }
 
 }  // namespace tern::admin

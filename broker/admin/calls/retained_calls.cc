@@ -50,8 +50,8 @@ TopicSlice ReadTopics(const StoreClient::RetainedPage& page) {
   return slice;
 }
 
-Outcome List(NodeCalls& node, const v1::ListRetainedRequest& request,
-             v1::ListRetainedResponse& answer) {
+Outcome ListRetained(NodeCalls& node, const v1::ListRetainedRequest& request,
+                     v1::ListRetainedResponse& answer) {
   const std::string filter =
       request.filter().empty() ? tenancy::QualifyTopic(request.tenant(), "#") : request.filter();
   if (const char* rule = mqtt::TopicFilterRule(filter)) {
@@ -167,7 +167,7 @@ Outcome PurgeRetained(NodeCalls& node, const v1::PurgeRetainedRequest& request,
   list.set_cursor(request.cursor());
   list.set_tenant(request.tenant());
   v1::ListRetainedResponse page;
-  if (Outcome listed = List(node, list, page); !listed.done()) return listed;
+  if (Outcome listed = ListRetained(node, list, page); !listed.done()) return listed;
   std::vector<mqtt::MessageView> deletions;
   for (const v1::RetainedTopic& row : page.topics()) {
     if (!IsWrittenByBroker(node, row.topic())) deletions.push_back(MakeDeletion(row.topic()));
@@ -228,19 +228,15 @@ Outcome SetRetained(NodeCalls& node, std::span<const mqtt::MessageView> messages
           "the broker rejected the request: " + std::string(mqtt::Name(*reason))};
 }
 
-void AddRetainedCalls(NodeCalls& node, CallTable& table) {
-  table.Add<v1::ListRetainedRequest, v1::ListRetainedResponse>(
-      "ListRetained",
-      [&node](const auto& request, auto& answer) { return List(node, request, answer); });
-  table.Add<v1::GetRetainedRequest, v1::RetainedMessage>(
-      "GetRetained",
-      [&node](const auto& request, auto& answer) { return Get(node, request.topic(), answer); });
-  table.Add<v1::DeleteRetainedRequest, v1::DeleteRetainedResponse>(
-      "DeleteRetained",
-      [&node](const auto& request, auto&) { return DeleteRetained(node, request.topic()); });
-  table.Add<v1::PurgeRetainedRequest, v1::PurgeRetainedResponse>(
-      "PurgeRetained",
-      [&node](const auto& request, auto& answer) { return PurgeRetained(node, request, answer); });
+void AddRetainedCalls(NodeCalls& node, Cluster& cluster) {
+  cluster.Add(rpc::ListRetained, node.Bind(ListRetained));
+  cluster.Add(rpc::GetRetained, [&node](const auto& request, auto& response) {
+    return Get(node, request.topic(), response);
+  });
+  cluster.Add(rpc::DeleteRetained, [&node](const auto& request, auto&) {
+    return DeleteRetained(node, request.topic());
+  });
+  cluster.Add(rpc::PurgeRetained, node.Bind(PurgeRetained));
 }
 
 }  // namespace tern::admin

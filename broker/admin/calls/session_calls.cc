@@ -4,10 +4,14 @@
 
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/bridge_skip.h"
+#include "broker/admin/calls/list_search.h"
 #include "broker/admin/calls/node_calls.h"
+#include "broker/admin/calls/node_pages.h"
 #include "broker/admin/calls/page.h"
 #include "broker/admin/calls/record_pages.h"
 #include "broker/admin/calls/row_writers.h"
+#include "broker/admin/calls/shard_range.h"
+#include "broker/admin/nodes/routes.h"
 #include "broker/store/protocol/shard_map.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
@@ -39,8 +43,8 @@ void Show(const replica::StoreView& leader, std::uint32_t shard,
   }
 }
 
-Outcome List(NodeCalls& node, const v1::ListSessionsRequest& request,
-             v1::ListSessionsResponse& answer) {
+Outcome ListOwnSessions(NodeCalls& node, const v1::ListSessionsRequest& request,
+                        v1::ListSessionsResponse& answer) {
   std::optional<RecordPlace> place = ParseRecordPlace(request.cursor());
   if (!place)
     return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
@@ -82,6 +86,49 @@ Outcome Get(NodeCalls& node, const std::string& client_id, v1::Session& answer) 
   return {};
 }
 
+Outcome ListSessions(const Cluster& cluster, v1::ListSessionsRequest request,
+                     v1::ListSessionsResponse& response) {
+  if (v1::SearchClientsRequest search = MakeListSearch(request); search.ByteSizeLong() != 0) {
+    search.set_kind("durable");
+    return RunListSearch(cluster, search, request, response, [&](v1::ClientSummary& row) {
+      response.add_sessions()->Swap(row.mutable_session());
+    });
+  }
+  Page page(request.limit());
+  for (std::uint32_t wanted = std::max(page.wanted(), 1U); wanted > 0; wanted = page.wanted()) {
+    ShardRange range;
+    Outcome outcome = FindShardRange(cluster, request.cursor(), range);
+    request.set_limit(wanted);
+    v1::ListSessionsResponse rows;
+    if (outcome.done())
+      outcome = CallForPage(cluster, range.leader, rpc::ListSessions, request, rows);
+    if (!outcome.done()) return outcome;
+    ClipPage(range, TextOf(RecordPlace{range.end, {}}), *rows.mutable_sessions(),
+             *rows.mutable_next());
+    page.Took(static_cast<std::size_t>(rows.sessions_size()));
+    response.mutable_sessions()->MergeFrom(rows.sessions());
+    response.set_next(rows.next());
+    if (GetShardOfCursor(rows.next()) != range.end) break;
+    request.set_cursor(rows.next());
+  }
+  return {};
+}
+
+Outcome DeleteSessionAnywhere(const Cluster& cluster, const v1::DeleteSessionRequest& request,
+                              v1::DeleteSessionResponse& response) {
+  v1::GetSessionRequest get;
+  get.set_client_id(request.client_id());
+  v1::Session session;
+  if (Outcome found = cluster.Call(rpc::GetSession, get, session); !found.done()) return found;
+  if (session.connected()) {
+    // This tells the client who ended its connection. If it fails, the deletion ends it too.
+    v1::KickClientRequest kick;
+    kick.set_client_id(request.client_id());
+    static_cast<void>(cluster.CallAll(rpc::KickClient, kick));
+  }
+  return cluster.CallShardLeader(request.client_id(), rpc::DeleteSession, request, response);
+}
+
 }  // namespace
 
 void WriteSessionRow(const replica::StoreView& leaders, const replica::SessionRecord& record,
@@ -109,22 +156,21 @@ Outcome DeleteSession(NodeCalls& node, const std::string& client_id) {
           client_id + " reconnected during the deletion and may have a new session"};
 }
 
-void AddSessionCalls(NodeCalls& node, CallTable& table) {
-  table.Add<v1::ListSessionsRequest, v1::ListSessionsResponse>(
-      "ListSessions",
-      [&node](const auto& request, auto& answer) { return List(node, request, answer); });
-  table.Add<v1::GetSessionRequest, v1::Session>("GetSession",
-                                                [&node](const auto& request, auto& answer) {
-                                                  return Get(node, request.client_id(), answer);
-                                                });
-  table.Add<v1::SkipSessionMessageRequest, v1::SkipSessionMessageResponse>(
-      "SkipSessionMessage", [&node](const auto& request, auto& answer) {
-        return SkipSessionMessage(node.store().OfClient(request.client_id()), request.client_id(),
-                                  request.force(), *answer.mutable_skipped());
-      });
-  table.Add<v1::DeleteSessionRequest, v1::DeleteSessionResponse>(
-      "DeleteSession",
-      [&node](const auto& request, auto&) { return DeleteSession(node, request.client_id()); });
+void AddSessionCalls(NodeCalls& node, Cluster& cluster) {
+  const auto get = [&node](const auto& request, auto& response) {
+    return Get(node, request.client_id(), response);
+  };
+  const auto skip = [&node](const auto& request, auto& response) {
+    return SkipSessionMessage(node.store().OfClient(request.client_id()), request.client_id(),
+                              request.force(), *response.mutable_skipped());
+  };
+  const auto remove = [&node](const auto& request, auto&) {
+    return DeleteSession(node, request.client_id());
+  };
+  cluster.Add(rpc::ListSessions, node.Bind(ListOwnSessions), ListSessions);
+  cluster.Add(rpc::GetSession, get, OnShardLeader());
+  cluster.Add(rpc::SkipSessionMessage, skip, OnShardLeader());
+  cluster.Add(rpc::DeleteSession, remove, DeleteSessionAnywhere);
 }
 
 }  // namespace tern::admin

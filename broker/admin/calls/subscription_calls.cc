@@ -5,7 +5,9 @@
 
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/node_calls.h"
+#include "broker/admin/calls/node_pages.h"
 #include "broker/admin/calls/page.h"
+#include "broker/admin/calls/shard_range.h"
 #include "broker/admin/calls/subscription_query.h"
 #include "broker/session/client.h"
 #include "broker/store/protocol/shard_map.h"
@@ -242,23 +244,57 @@ class Lister {
   const std::uint32_t end_;    // to here are asked for
 };
 
-}  // namespace
-
-std::string MakeSubscriptionCursor(std::uint32_t shard) {
-  return TextOf(Place{shard, {}, {}, 0, 0});
+// `part` is "durable", or "ephemeral" with a blank and a node's name.
+Outcome ReadSubscriptionPart(const Cluster& cluster, const std::string& part,
+                             v1::ListSubscriptionsRequest& request,
+                             v1::ListSubscriptionsResponse& page, std::string& node) {
+  request.set_kind(part.substr(0, part.find(' ')));
+  ShardRange range;
+  if (part != kDurable) {
+    node = part.substr(part.find(' ') + 1);
+  } else if (!request.client_id().empty()) {
+    std::vector<std::string> leaders;
+    Outcome found = cluster.FindClientLeaders({request.client_id()}, leaders);
+    if (!found.done()) return found;
+    node = leaders.front();
+  } else {
+    if (Outcome found = FindShardRange(cluster, request.cursor(), range); !found.done())
+      return found;
+    node = range.leader;
+  }
+  Outcome outcome = CallForPage(cluster, node, rpc::ListSubscriptions, request, page);
+  // After a failure too, so that the list continues with the next leader.
+  ClipPage(range, TextOf(Place{range.end, {}, {}, 0, 0}), *page.mutable_subscriptions(),
+           *page.mutable_next());
+  return outcome;
 }
 
-void AddSubscriptionCalls(NodeCalls& node, CallTable& table) {
-  table.Add<v1::ListSubscriptionsRequest, v1::ListSubscriptionsResponse>(
-      "ListSubscriptions", [&node](const auto& request, auto& answer) -> Outcome {
-        if (const auto problem = SubscriptionQuery::Problem(request.filter(), request.topic())) {
-          return {Kind::kInvalid, *problem};
-        }
-        if (!request.kind().empty() && request.kind() != kDurable && request.kind() != kEphemeral) {
-          return {Kind::kInvalid, "kind: expected durable or ephemeral"};
-        }
-        return Lister(node, request).List(answer);
-      });
+Outcome ListSubscriptions(const Cluster& cluster, const v1::ListSubscriptionsRequest& request,
+                          v1::ListSubscriptionsResponse& response) {
+  if (!request.kind().empty() && request.kind() != kDurable && request.kind() != kEphemeral) {
+    return {Kind::kInvalid, "kind: expected durable or ephemeral"};
+  }
+  std::vector<std::string> up;
+  if (Outcome listing = cluster.ListUp(up); !listing.done()) return listing;
+  std::vector<std::string> parts;
+  if (request.kind() != kEphemeral) parts.emplace_back(kDurable);
+  if (request.kind() != kDurable) {
+    for (const std::string& node : up) parts.push_back(std::string(kEphemeral) + ' ' + node);
+  }
+  return ListParts(parts, up.size() > 1, std::bind_front(ReadSubscriptionPart, std::cref(cluster)),
+                   &v1::ListSubscriptionsResponse::subscriptions_size, request, response);
+}
+
+}  // namespace
+
+void AddSubscriptionCalls(NodeCalls& node, Cluster& cluster) {
+  const auto list_own = [&node](const auto& request, auto& response) -> Outcome {
+    if (const auto problem = SubscriptionQuery::Problem(request.filter(), request.topic())) {
+      return {Kind::kInvalid, *problem};
+    }
+    return Lister(node, request).List(response);
+  };
+  cluster.Add(rpc::ListSubscriptions, list_own, ListSubscriptions);
 }
 
 }  // namespace tern::admin

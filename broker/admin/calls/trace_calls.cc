@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "broker/admin/calls/ask_shards.h"
+#include "broker/admin/calls/cluster_traces.h"
 #include "broker/admin/calls/node_calls.h"
-#include "broker/admin/calls/trace_reading.h"
 #include "broker/mqtt/topic.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
@@ -74,7 +74,7 @@ Traces::Owner GetTraceOwner(const NodeCalls& node, const std::string& name) {
   return tenant == nullptr ? name : name + "/" + std::to_string(tenant->id);
 }
 
-Outcome Start(NodeCalls& node, const v1::StartTraceRequest& request, v1::Trace& answer) {
+Outcome StartOwnTrace(NodeCalls& node, const v1::StartTraceRequest& request, v1::Trace& answer) {
   if (request.client_id().empty() && request.filter().empty()) {
     return {Kind::kInvalid, "client_id or filter is required"};
   }
@@ -123,7 +123,8 @@ Number NumberIn(const std::string& text) {
   return std::from_chars(text.data(), end, number).ptr == end ? number : 0;
 }
 
-Outcome Read(NodeCalls& node, const v1::ReadTraceRequest& request, v1::ReadTraceResponse& answer) {
+Outcome ReadOwnTrace(NodeCalls& node, const v1::ReadTraceRequest& request,
+                     v1::ReadTraceResponse& answer) {
   const auto number = NumberIn<std::uint64_t>(request.trace_id());
   const Traces::Owner owner = GetTraceOwner(node, request.tenant());
   const auto found = Ask(node.client().loop(), [&traces = node.traces(), owner, number] {
@@ -157,17 +158,13 @@ Outcome Stop(NodeCalls& node, const Traces::Owner& owner, const std::string& tra
 
 }  // namespace
 
-void AddTraceCalls(NodeCalls& node, CallTable& table) {
-  table.Add<v1::StartTraceRequest, v1::Trace>(
-      "StartTrace",
-      [&node](const auto& request, auto& answer) { return Start(node, request, answer); });
-  table.Add<v1::ReadTraceRequest, v1::ReadTraceResponse>(
-      "ReadTrace",
-      [&node](const auto& request, auto& answer) { return Read(node, request, answer); });
-  table.Add<v1::StopTraceRequest, v1::StopTraceResponse>(
-      "StopTrace", [&node](const auto& request, auto&) {
-        return Stop(node, GetTraceOwner(node, request.tenant()), request.trace_id());
-      });
+void AddTraceCalls(NodeCalls& node, Cluster& cluster) {
+  const auto stop_own = [&node](const auto& request, auto&) {
+    return Stop(node, GetTraceOwner(node, request.tenant()), request.trace_id());
+  };
+  cluster.Add(rpc::StartTrace, node.Bind(StartOwnTrace), StartClusterTrace);
+  cluster.Add(rpc::ReadTrace, node.Bind(ReadOwnTrace), ReadClusterTrace);
+  cluster.Add(rpc::StopTrace, stop_own, StopClusterTrace);
 }
 
 }  // namespace tern::admin

@@ -8,6 +8,7 @@
 #include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/record_pages.h"
+#include "broker/admin/calls/shard_range.h"
 #include "broker/admin/calls/stored_message.h"
 #include "broker/auth/state_topic.h"
 #include "broker/mqtt/reserved_topics.h"
@@ -66,8 +67,8 @@ std::optional<PendingEnd> ShowPendingEnd(const replica::StoreView& leader, std::
   return end;
 }
 
-Outcome Export(NodeCalls& node, const v1::ExportWillsRequest& request,
-               v1::ExportWillsResponse& answer) {
+Outcome ExportOwnWills(NodeCalls& node, const v1::ExportWillsRequest& request,
+                       v1::ExportWillsResponse& answer) {
   std::optional<RecordPlace> place = ParseRecordPlace(request.cursor());
   if (!place)
     return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
@@ -202,14 +203,44 @@ Outcome Import(NodeCalls& node, const v1::ImportWillsRequest& request) {
   return ImportAsWills(node, request.wills());
 }
 
+Outcome ExportWills(const Cluster& cluster, const v1::ExportWillsRequest& request,
+                    v1::ExportWillsResponse& response) {
+  ShardRange range;
+  if (Outcome found = FindShardRange(cluster, request.cursor(), range); !found.done()) return found;
+  Outcome outcome = cluster.CallNode(range.leader, rpc::ExportWills, request, response);
+  const std::string end = TextOf(RecordPlace{range.end, {}});
+  ClipPage(range, end, *response.mutable_wills(), *response.mutable_next());
+  ClipPage(range, end, *response.mutable_connections(), *response.mutable_next());
+  return outcome;
+}
+
+Outcome ImportWills(const Cluster& cluster, const v1::ImportWillsRequest& request,
+                    v1::ImportWillsResponse& response) {
+  std::vector<std::string> client_ids;
+  for (const auto& will : request.wills()) client_ids.push_back(will.client_id());
+  for (const auto& connection : request.connections()) client_ids.push_back(connection.client_id());
+  std::map<std::string, std::vector<int>> groups;
+  Outcome outcome = GroupByLeader(cluster, client_ids, groups);
+  for (const auto& [node, indices] : groups) {
+    v1::ImportWillsRequest part;
+    for (const int index : indices) {
+      if (index < request.wills_size()) {
+        *part.add_wills() = request.wills(index);
+      } else {
+        *part.add_connections() = request.connections(index - request.wills_size());
+      }
+    }
+    if (outcome.done()) outcome = cluster.CallNode(node, rpc::ImportWills, part, response);
+  }
+  return outcome;
+}
+
 }  // namespace
 
-void AddWillCalls(NodeCalls& node, CallTable& table) {
-  table.Add<v1::ExportWillsRequest, v1::ExportWillsResponse>(
-      "ExportWills",
-      [&node](const auto& request, auto& answer) { return Export(node, request, answer); });
-  table.Add<v1::ImportWillsRequest, v1::ImportWillsResponse>(
-      "ImportWills", [&node](const auto& request, auto&) { return Import(node, request); });
+void AddWillCalls(NodeCalls& node, Cluster& cluster) {
+  const auto import_own = [&node](const auto& request, auto&) { return Import(node, request); };
+  cluster.Add(rpc::ExportWills, node.Bind(ExportOwnWills), ExportWills);
+  cluster.Add(rpc::ImportWills, import_own, ImportWills);
 }
 
 }  // namespace tern::admin

@@ -40,33 +40,19 @@ constexpr auto kStepPatience = std::chrono::seconds(3);
 // The nodes that take part in one explanation. One that fails a step is not asked again.
 class Participants {
  public:
-  Participants(NodeCalls& node, Nodes* nodes, MissingNodes& missing)
-      : node_(node), nodes_(nodes), missing_(missing) {}
+  Participants(NodeCalls& node, const Cluster& cluster, MissingNodes& missing)
+      : node_(node), cluster_(cluster), missing_(missing) {}
 
-  Outcome Find() {
-    if (nodes_ == nullptr) {
-      names_ = {node_.name()};
-      return {};
-    }
-    const auto all = nodes_->All();
-    if (!all) return TooSlow();
-    for (const Nodes::Place& each : *all) (each.up ? names_ : down_).push_back(each.name);
-    return {};
-  }
+  Outcome Find() { return cluster_.ListUp(names_, &down_); }
 
-  // `run_here` is the method's handler, for a standalone node.
   template <typename Request, typename Response>
-  std::vector<Response> Run(const char* method, const Request& request,
-                            Outcome (*run_here)(NodeCalls&, const Request&, Response&)) {
-    std::vector<Nodes::Errand<Request, Response>> calls;
-    for (std::string& name : std::exchange(names_, {})) calls.push_back({std::move(name), request});
-    if (nodes_ != nullptr) nodes_->Run(method, calls, kStepPatience);
+  std::vector<Response> Run(rpc::Method<Request, Response> method, const Request& request) {
     std::vector<Response> responses;
-    for (auto& call : calls) {
-      if (nodes_ == nullptr) call.outcome = run_here(node_, request, call.answer);
+    for (auto& call :
+         cluster_.CallNodes(std::exchange(names_, {}), method, request, kStepPatience)) {
       if (call.outcome.done()) {
         names_.push_back(call.node);
-        responses.push_back(std::move(call.answer));
+        responses.push_back(std::move(call.response));
       } else {
         ReportMissing(call.node, call.outcome.sentence());
       }
@@ -75,7 +61,7 @@ class Participants {
   }
 
   [[nodiscard]] bool has_tenants() const { return !node_.GetAccounts()->tenants.empty(); }
-  [[nodiscard]] const std::vector<std::string>& down() const { return down_; }
+  [[nodiscard]] const std::vector<Cluster::Member>& down() const { return down_; }
 
   void ReportMissing(const std::string& node, const std::string& reason) {
     v1::MissingNode& entry = *missing_.Add();
@@ -85,10 +71,10 @@ class Participants {
 
  private:
   NodeCalls& node_;
-  Nodes* const nodes_;
+  const Cluster& cluster_;
   MissingNodes& missing_;
   std::vector<std::string> names_;
-  std::vector<std::string> down_;
+  std::vector<Cluster::Member> down_;
 };
 
 // The history is in memory, but a session's expiry tells when its client left.
@@ -120,7 +106,7 @@ void AddNamesakes(Participants& participants, v1::ClientReport& report) {
   v1::InspectClientRequest request;
   request.set_client_id(report.client_id());
   request.set_find_namesakes(true);
-  for (const auto& part : participants.Run("InspectClient", request, &InspectClient)) {
+  for (const auto& part : participants.Run(rpc::InspectClient, request)) {
     // A node of 0.8 repeats its whole report instead.
     if (!part.report().found_in().empty()) MergeClientReport(part.report(), report);
   }
@@ -135,7 +121,7 @@ v1::ClientReport CollectClientReport(Participants& participants, const std::stri
   v1::ClientReport report;
   report.set_client_id(client_id);
   bool has_leader = false;
-  const auto parts = participants.Run("InspectClient", request, &InspectClient);
+  const auto parts = participants.Run(rpc::InspectClient, request);
   if (const auto listener = FindLatestListener(parts))
     report.set_mount_point(listener->mount_point());
   for (const auto& part : parts) {
@@ -167,16 +153,17 @@ v1::ClientReport CollectClientReport(Participants& participants, const std::stri
   return report;
 }
 
-Outcome ExplainClient(NodeCalls& node, Nodes* nodes, const v1::ExplainClientRequest& request,
+Outcome ExplainClient(NodeCalls& node, const Cluster& cluster,
+                      const v1::ExplainClientRequest& request,
                       v1::ExplainClientResponse& response) {
-  Participants participants(node, nodes, *response.mutable_missing());
+  Participants participants(node, cluster, *response.mutable_missing());
   if (Outcome found = participants.Find(); !found.done()) return found;
   *response.mutable_client() = CollectClientReport(participants, request.client_id(), {}, 0);
   response.set_summary(
       SummarizeClient(response) +
       DescribeReachedQuotas(node, node.SplitClientId(request.client_id()).tenant, true));
-  for (const std::string& name : participants.down()) {
-    response.mutable_summary()->append(" Node " + name +
+  for (const Cluster::Member& member : participants.down()) {
+    response.mutable_summary()->append(" Node " + member.name +
                                        " is down, so its part of the history is missing.");
   }
   return {};
@@ -216,8 +203,7 @@ MaybeListener MountTopic(NodeCalls& node, Participants& participants,
   if (query.from().empty()) return std::nullopt;
   v1::InspectClientRequest request;
   request.set_client_id(query.from());
-  MaybeListener listener =
-      FindLatestListener(participants.Run("InspectClient", request, &InspectClient));
+  MaybeListener listener = FindLatestListener(participants.Run(rpc::InspectClient, request));
   const std::string_view tenant = node.SplitClientId(query.from()).tenant;
   const auto given = node.SplitTopic(query.topic());
   const std::string written(given.tenant == tenant ? given.local : query.topic());
@@ -256,7 +242,7 @@ void MatchOnAllNodes(Participants& participants, const v1::ExplainMessageRequest
   MatchResult result(query);
   v1::MatchTopicRequest request;
   *request.mutable_query() = query;
-  for (const auto& part : participants.Run("MatchTopic", request, &MatchTopic)) {
+  for (const auto& part : participants.Run(rpc::MatchTopic, request)) {
     result.Merge(part);
     request.mutable_connections()->MergeFrom(part.connections());
   }
@@ -264,7 +250,7 @@ void MatchOnAllNodes(Participants& participants, const v1::ExplainMessageRequest
   std::uint32_t shards = 0;
   std::map<std::uint32_t, int> leaders;
   std::string refusal;
-  for (const auto& part : participants.Run("MatchTopic", request, &MatchTopic)) {
+  for (const auto& part : participants.Run(rpc::MatchTopic, request)) {
     result.Merge(part);
     if (!part.result().refusal().empty()) refusal = part.result().refusal();
     shards = std::max(shards, part.shards());
@@ -328,7 +314,6 @@ void NoteHooks(std::span<const config::Hook> hooks, const std::string& topic,
 struct ExplainSources {
   const config::Settings& settings;
   const sink::Sinks& sinks;
-  CallTable calls;  // as users make them
 };
 
 void ApplySinkExclusions(const sink::Sinks& sinks, const std::string& topic,
@@ -347,14 +332,14 @@ void ApplySinkExclusions(const sink::Sinks& sinks, const std::string& topic,
 }
 
 // Returns sentences for the summary, each with a leading blank.
-std::string NoteFailingSinks(const ExplainSources& sources, v1::ExplainMessageResponse& response) {
+std::string NoteFailingSinks(const Cluster& cluster, v1::ExplainMessageResponse& response) {
   std::string text;
   for (v1::MatchedStream& row : *response.mutable_streams()) {
     if (row.kind() != "sink" || row.outcome() != "kept") continue;
     v1::SinkName request;
     request.set_name(row.name());
     v1::SinkInfo sink;
-    if (!sources.calls.FindMethod("GetSink")->run(request, sink).done()) continue;
+    if (!cluster.Call(rpc::GetSink, request, sink).done()) continue;
     for (const v1::SinkPartition& part : sink.partitions()) {
       const std::string& state = part.state();
       if (part.partition() != row.partition() ||
@@ -386,10 +371,10 @@ bool SendsTopic(const v1::Bridge& bridge, const std::string& topic) {
 
 // A bridge that has never run has no subscription yet, and only its own node knows what the remote
 // broker refuses.
-void NoteBridges(const ExplainSources& sources, const std::string& topic,
+void NoteBridges(const Cluster& cluster, const std::string& topic,
                  std::vector<std::string>& notes) {
   v1::ListBridgesResponse list;
-  if (!sources.calls.FindMethod("ListBridges")->run(v1::ListBridgesRequest(), list).done()) return;
+  if (!cluster.Call(rpc::ListBridges, v1::ListBridgesRequest(), list).done()) return;
   for (const v1::Bridge& bridge : list.bridges()) {
     std::uint64_t refused = 0;
     for (const v1::BridgeTraffic::Drop& drop : bridge.outgoing().drops()) {
@@ -399,7 +384,7 @@ void NoteBridges(const ExplainSources& sources, const std::string& topic,
     v1::GetBridgeRequest request;
     request.set_name(bridge.name());
     v1::GetBridgeResponse details;
-    if (!sources.calls.FindMethod("GetBridge")->run(request, details).done() ||
+    if (!cluster.Call(rpc::GetBridge, request, details).done() ||
         !SendsTopic(details.bridge(), topic))
       continue;
     std::string note =
@@ -424,11 +409,11 @@ std::string DescribePublisherMount(const config::Settings& settings,
          "record.";
 }
 
-Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sources,
+Outcome ExplainMessage(NodeCalls& node, const ExplainSources& sources, const Cluster& cluster,
                        v1::ExplainMessageRequest query, v1::ExplainMessageResponse& response) {
   const bool is_qos_given = query.has_qos();
   if (Outcome checked = CheckMessageQuery(node, query); !checked.done()) return checked;
-  Participants participants(node, nodes, *response.mutable_missing());
+  Participants participants(node, cluster, *response.mutable_missing());
   if (Outcome found = participants.Find(); !found.done()) return found;
   const MaybeListener listener = MountTopic(node, participants, query);
   if (listener && !is_qos_given) query.set_qos(std::min(query.qos(), listener->max_qos()));
@@ -450,8 +435,7 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sour
   const std::string refusal =
       listener && query.qos() > listener->max_qos()
           ? "its QoS is above the max_qos of the publisher's listener"
-          : FindLimitRefusal(node, query, listener ? listener->mount_point().size() : 0,
-                             sources.calls);
+          : FindLimitRefusal(node, query, listener ? listener->mount_point().size() : 0, cluster);
   if (!refusal.empty()) response.set_refusal(refusal);
   // Hooks see the topic as its publisher wrote it.
   const bool is_from_global =
@@ -467,8 +451,8 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sour
   std::uint32_t dropped_outside = 0;
   // A silent node would delay the answer once more for each bridge and sink.
   if (response.missing().empty()) {
-    NoteBridges(sources, query.topic(), notes);
-    remarks += NoteFailingSinks(sources, response);
+    NoteBridges(cluster, query.topic(), notes);
+    remarks += NoteFailingSinks(cluster, response);
     if (!query.tenant().empty() && query.to().empty())
       dropped_outside = CountOutsideTenant(participants, query, response);
   }
@@ -480,23 +464,13 @@ Outcome ExplainMessage(NodeCalls& node, Nodes* nodes, const ExplainSources& sour
 
 }  // namespace
 
-CallTable WithExplainSteps(NodeCalls& node, CallTable table) {
-  table.DescribeInternal(*v1::ClientReport::descriptor()->file(), "NodeExplain");
-  table.Add<v1::InspectClientRequest, v1::InspectClientResponse>(
-      "InspectClient", std::bind_front(&InspectClient, std::ref(node)));
-  table.Add<v1::MatchTopicRequest, v1::MatchTopicResponse>(
-      "MatchTopic", std::bind_front(&MatchTopic, std::ref(node)));
-  return table;
-}
-
-void AddExplainCalls(NodeCalls& node, Nodes* nodes, const config::Settings& settings,
-                     const sink::Sinks& sinks, CallTable& table) {
-  table.Describe(*v1::ClientReport::descriptor()->file());
-  const ExplainSources sources{settings, sinks, table};
-  table.Add<v1::ExplainMessageRequest, v1::ExplainMessageResponse>(
-      "ExplainMessage", std::bind_front(&ExplainMessage, std::ref(node), nodes, sources));
-  table.Add<v1::ExplainClientRequest, v1::ExplainClientResponse>(
-      "ExplainClient", std::bind_front(&ExplainClient, std::ref(node), nodes));
+void AddExplainCalls(NodeCalls& node, const config::Settings& settings, const sink::Sinks& sinks,
+                     Cluster& cluster) {
+  cluster.Add(rpc::InspectClient, node.Bind(InspectClient));
+  cluster.Add(rpc::MatchTopic, node.Bind(MatchTopic));
+  cluster.Add(rpc::ExplainMessage, nullptr,
+              std::bind_front(node.Bind(ExplainMessage), ExplainSources{settings, sinks}));
+  cluster.Add(rpc::ExplainClient, nullptr, node.Bind(ExplainClient));
 }
 
 }  // namespace tern::admin

@@ -29,15 +29,15 @@ std::uint64_t GetPublishPacketSize(std::size_t topic_bytes,
 }
 
 std::string FindRetainedRefusal(NodeCalls& node, const v1::ExplainMessageRequest& query,
-                                const CallTable& calls) {
+                                const Cluster& cluster) {
   v1::GetRetainedRequest request;
   request.set_topic(query.topic());
   v1::RetainedMessage old;
-  const Outcome found = calls.FindMethod("GetRetained")->run(request, old);
+  const Outcome found = cluster.Call(rpc::GetRetained, request, old);
   if (!found.done() && found.kind() != Outcome::Kind::kNotFound) return {};
   if (found.done() && query.payload_bytes() <= old.payload().size()) return {};
   v1::GetOverviewResponse overview;
-  if (!calls.FindMethod("GetOverview")->run(v1::GetOverviewRequest(), overview).done()) return {};
+  if (!cluster.Call(rpc::GetOverview, v1::GetOverviewRequest(), overview).done()) return {};
   mqtt::MessageView empty;
   empty.topic = query.topic();
   const std::uint64_t growth = query.payload_bytes() - old.payload().size() +
@@ -53,7 +53,7 @@ std::string FindRetainedRefusal(NodeCalls& node, const v1::ExplainMessageRequest
 }  // namespace
 
 std::string FindLimitRefusal(NodeCalls& node, const v1::ExplainMessageRequest& query,
-                             std::size_t mount_bytes, const CallTable& calls) {
+                             std::size_t mount_bytes, const Cluster& cluster) {
   const std::string_view local = node.SplitTopic(query.topic()).local;
   if (GetPublishPacketSize(local.size() - mount_bytes, query) > node.max_packet_size())
     return "the message is larger than mqtt.max_packet_size";
@@ -74,7 +74,7 @@ std::string FindLimitRefusal(NodeCalls& node, const v1::ExplainMessageRequest& q
     return writable.sentence();
   // With QoS 0 it is still delivered.
   if (needs_storage && query.retain() && query.qos() > 0)
-    return FindRetainedRefusal(node, query, calls);
+    return FindRetainedRefusal(node, query, cluster);
   return {};
 }
 

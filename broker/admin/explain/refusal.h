@@ -10,11 +10,10 @@
 
 namespace tern::admin {
 
-// Empty if none would. `mount_bytes` of the topic are not in the packet. `calls` are those for
-// users.
+// Empty if none would. `mount_bytes` of the topic are not in the packet.
 [[nodiscard]] std::string FindLimitRefusal(NodeCalls& node,
                                            const ternmq::admin::v1::ExplainMessageRequest& query,
-                                           std::size_t mount_bytes, const CallTable& calls);
+                                           std::size_t mount_bytes, const Cluster& cluster);
 
 [[nodiscard]] LackOfRoom FindLackOfRoom(NodeCalls& node,
                                         const ternmq::admin::v1::ExplainMessageRequest& query);

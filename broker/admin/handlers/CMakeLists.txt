@@ -1,6 +1,7 @@
 tern_library(tern_admin_handlers
   SOURCES
     bridge_calls.cc
+    bridge_merge.cc
     client_shedding.cc
     config_calls.cc
     dynamic_security.cc

@@ -1,5 +1,6 @@
 #include "broker/admin/handlers/bridge_calls.h"
 
+#include <absl/strings/str_join.h>
 #include <google/protobuf/util/time_util.h>
 
 #include <algorithm>
@@ -12,6 +13,8 @@
 #include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/bridge_queues.h"
 #include "broker/admin/calls/bridge_skip.h"
+#include "broker/admin/handlers/bridge_merge.h"
+#include "broker/admin/nodes/routes.h"
 #include "broker/tenancy/names.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
@@ -109,7 +112,8 @@ class BridgeCalls {
     return {};
   }
 
-  Outcome Get(const std::string& name, v1::GetBridgeResponse& response) const {
+  Outcome Get(const v1::GetBridgeRequest& request, v1::GetBridgeResponse& response) const {
+    const std::string& name = request.name();
     v1::ListBridgesResponse all;
     if (Outcome listed = List(all); !listed.done()) return listed;
     for (const v1::Bridge& report : all.bridges()) {
@@ -126,7 +130,8 @@ class BridgeCalls {
     return read.kind() == Outcome::Kind::kNotFound ? Outcome() : read;
   }
 
-  Outcome Delete(const std::string& name, v1::DeleteBridgeResponse& response) const {
+  Outcome Delete(const v1::DeleteBridgeRequest& request, v1::DeleteBridgeResponse& response) const {
+    const std::string& name = request.name();
     if (FindDefinition(name)) return ReportConfiguredBridge(name, node_.name());
     const auto queues = ReadQueues();
     if (!queues) return TooSlow();
@@ -160,6 +165,52 @@ class BridgeCalls {
   const bridge::Bridges& bridges_;
 };
 
+void MergeBridgeLists(const Replies<v1::ListBridgesRequest, v1::ListBridgesResponse>& replies,
+                      v1::ListBridgesResponse& response) {
+  std::map<std::string, v1::Bridge> bridges;
+  for (const auto& reply : replies) {
+    for (const v1::Bridge& report : reply.response.bridges()) {
+      MergeBridge(report, bridges[report.name()]);
+    }
+  }
+  for (auto& [name, bridge] : bridges) {
+    DescribeClusterBlockage(replies.size(), bridge);
+    response.add_bridges()->Swap(&bridge);
+  }
+}
+
+Outcome GetClusterBridge(const Cluster& cluster, const v1::GetBridgeRequest& request,
+                         v1::GetBridgeResponse& response) {
+  const auto replies = cluster.CallAll(rpc::GetBridge, request);
+  for (const auto& reply : replies) {
+    if (reply.done()) {
+      MergeBridge(reply.response.bridge(), *response.mutable_bridge());
+    } else if (reply.outcome.kind() != Outcome::Kind::kNotFound) {
+      AddMissing(reply.node, reply.outcome, response);
+    }
+  }
+  if (response.has_bridge()) {
+    DescribeClusterBlockage(replies.size(), *response.mutable_bridge());
+    return {};
+  }
+  Outcome outcome = replies.ExplainNotFound("bridge " + request.name());
+  if (response.missing().empty() || replies.size() == 1) return outcome;
+  return {Outcome::Kind::kUnavailable, outcome.sentence()};
+}
+
+Outcome DeleteClusterBridge(const Cluster& cluster, const v1::DeleteBridgeRequest& request,
+                            v1::DeleteBridgeResponse& response) {
+  v1::GetBridgeRequest get;
+  get.set_name(request.name());
+  v1::GetBridgeResponse found;
+  if (Outcome got = GetClusterBridge(cluster, get, found); !got.done()) return got;
+  if (const auto& nodes = found.bridge().configured_on(); !nodes.empty()) {
+    return ReportConfiguredBridge(request.name(), absl::StrJoin(nodes, ", "));
+  }
+  return cluster.CallShardLeader(GetBridgeSessionId(request.name()), rpc::DeleteBridge, request,
+                                 response);
+}
+
 }  // namespace
 
 std::vector<v1::Bridge> DescribeBridges(const std::string& node, const bridge::Bridges& bridges) {
@@ -170,22 +221,18 @@ std::vector<v1::Bridge> DescribeBridges(const std::string& node, const bridge::B
   return reports;
 }
 
-void AddBridgeCalls(NodeCalls& node, const bridge::Bridges& bridges, CallTable& table) {
-  const BridgeCalls calls(node, bridges);
-  table.Add<v1::ListBridgesRequest, v1::ListBridgesResponse>(
-      "ListBridges", [calls](const auto&, auto& response) { return calls.List(response); });
-  table.Add<v1::GetBridgeRequest, v1::GetBridgeResponse>(
-      "GetBridge",
-      [calls](const auto& request, auto& response) { return calls.Get(request.name(), response); });
-  table.Add<v1::SkipBridgeMessageRequest, v1::SkipBridgeMessageResponse>(
-      "SkipBridgeMessage", [&node](const auto& request, auto& response) {
-        return SkipBridgeMessage(node.store().OfClient(GetBridgeSessionId(request.name())),
-                                 request.name(), *response.mutable_skipped());
-      });
-  table.Add<v1::DeleteBridgeRequest, v1::DeleteBridgeResponse>(
-      "DeleteBridge", [calls](const auto& request, auto& response) {
-        return calls.Delete(request.name(), response);
-      });
+void AddBridgeCalls(NodeCalls& node, const bridge::Bridges& bridges, Cluster& cluster) {
+  const BridgeCalls own(node, bridges);
+  const auto list = [own](const auto&, auto& response) { return own.List(response); };
+  const auto get_session = [](const auto& request) { return GetBridgeSessionId(request.name()); };
+  const auto skip = [&node, get_session](const auto& request, auto& response) {
+    return SkipBridgeMessage(node.store().OfClient(get_session(request)), request.name(),
+                             *response.mutable_skipped());
+  };
+  cluster.Add(rpc::ListBridges, list, OnAllNodes(MergeBridgeLists));
+  cluster.Add(rpc::GetBridge, std::bind_front(&BridgeCalls::Get, own), GetClusterBridge);
+  cluster.Add(rpc::SkipBridgeMessage, skip, OnShardLeader(get_session));
+  cluster.Add(rpc::DeleteBridge, std::bind_front(&BridgeCalls::Delete, own), DeleteClusterBridge);
 }
 
 }  // namespace tern::admin

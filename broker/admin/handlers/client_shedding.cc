@@ -102,13 +102,12 @@ Outcome ShedClients(const NodeCalls& node, const v1::ShedClientsRequest& request
 
 }  // namespace
 
-void AddClientShedding(const StatusSources& sources, bool is_arbiter, CallTable& table) {
-  table.Add<v1::ShedClientsRequest, v1::ShedClientsResponse>(
-      "ShedClients", [sources, is_arbiter](const auto& request, auto& response) {
-        // A node that is short of memory or disk space may be ready, but gives a reason.
-        response.set_serving(!is_arbiter && sources.ready().reason.empty());
-        return response.serving() ? ShedClients(sources.calls, request, response) : Outcome();
-      });
+void AddClientShedding(const StatusSources& sources, bool is_arbiter, Cluster& cluster) {
+  cluster.Add(rpc::ShedClients, [sources, is_arbiter](const auto& request, auto& response) {
+    // A node that is short of memory or disk space may be ready, but gives a reason.
+    response.set_serving(!is_arbiter && sources.ready().reason.empty());
+    return response.serving() ? ShedClients(sources.calls, request, response) : Outcome();
+  });
 }
 
 }  // namespace tern::admin

@@ -5,7 +5,6 @@
 
 namespace tern::admin {
 
-// Adds ShedClients to a table that describes it.
-void AddClientShedding(const StatusSources& sources, bool is_arbiter, CallTable& table);
+void AddClientShedding(const StatusSources& sources, bool is_arbiter, Cluster& cluster);
 
 }  // namespace tern::admin

@@ -111,16 +111,14 @@ Outcome Reload(ConfigSource& configuration, const IsDefined& is_defined,
 
 void AddConfigCalls(ConfigSource* configuration,
                     const std::function<std::vector<config::UnappliedEntry>()>& list_unapplied,
-                    const IsDefined& is_defined, CallTable& table) {
-  table.Add<v1::GetConfigRequest, v1::GetConfigResponse>(
-      "GetConfig", [configuration, list_unapplied](const auto& request, auto& answer) {
-        return configuration == nullptr ? kNone
-                                        : Get(*configuration, list_unapplied(), request, answer);
-      });
-  table.Add<v1::ReloadConfigRequest, v1::ReloadConfigResponse>(
-      "ReloadConfig", [configuration, is_defined](const auto&, auto& answer) {
-        return configuration == nullptr ? kNone : Reload(*configuration, is_defined, answer);
-      });
+                    const IsDefined& is_defined, Cluster& cluster) {
+  cluster.Add(rpc::GetConfig, [configuration, list_unapplied](const auto& request, auto& answer) {
+    return configuration == nullptr ? kNone
+                                    : Get(*configuration, list_unapplied(), request, answer);
+  });
+  cluster.Add(rpc::ReloadConfig, [configuration, is_defined](const auto&, auto& answer) {
+    return configuration == nullptr ? kNone : Reload(*configuration, is_defined, answer);
+  });
 }
 
 }  // namespace tern::admin

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/admin/api/call_table.h"
+#include "broker/admin/nodes/cluster.h"
 #include "broker/config/load.h"
 #include "broker/config/unapplied.h"
 
@@ -34,10 +34,9 @@ class ConfigSource {
 // Whether the cluster has a "tenant", "stream", "queue" or "sink" of that qualified name.
 using IsDefined = std::function<bool(std::string_view kind, const std::string& name)>;
 
-// The table has the admin service. `configuration` outlives it; null: the process has none that
-// could be shown.
+// `configuration` outlives the cluster's calls; null: the process has none that could be shown.
 void AddConfigCalls(ConfigSource* configuration,
                     const std::function<std::vector<config::UnappliedEntry>()>& list_unapplied,
-                    const IsDefined& is_defined, CallTable& table);
+                    const IsDefined& is_defined, Cluster& cluster);
 
 }  // namespace tern::admin

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/admin/api/escape.h"
+#include "broker/admin/nodes/routes.h"
 #include "broker/config/redact.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
@@ -59,16 +60,16 @@ std::vector<v1::Hook> DescribeHooks(const std::vector<config::Hook>& settings,
   return reports;
 }
 
-void AddHookCalls(std::string node, const std::vector<config::Hook>& settings,
-                  const hook::Hooks& hooks, CallTable& table) {
-  table.Add<v1::ListHooksRequest, v1::ListHooksResponse>(
-      "ListHooks", [node = std::move(node), &settings, &hooks](const auto&, auto& response) {
-        for (v1::Hook& report : DescribeHooks(settings, hooks)) {
-          report.set_node(node);
-          *response.add_hooks() = std::move(report);
-        }
-        return Outcome();
-      });
+void AddHookCalls(const std::vector<config::Hook>& settings, const hook::Hooks& hooks,
+                  Cluster& cluster) {
+  const auto list_own = [&](const auto&, auto& response) {
+    for (v1::Hook& report : DescribeHooks(settings, hooks)) {
+      report.set_node(cluster.self());
+      *response.add_hooks() = std::move(report);
+    }
+    return Outcome();
+  };
+  cluster.Add(rpc::ListHooks, list_own, OnAllNodes());
 }
 
 }  // namespace tern::admin

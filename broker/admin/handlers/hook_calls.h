@@ -1,10 +1,10 @@
-// The admin API's call about hooks, as one node executes it.
+// The admin API's call about hooks. Each node has its own connections to the services.
 #pragma once
 
 #include <string>
 #include <vector>
 
-#include "broker/admin/api/call_table.h"
+#include "broker/admin/nodes/cluster.h"
 #include "broker/config/hook_settings.h"
 #include "broker/hook/hooks.h"
 #include "ternmq/admin/v1/admin.pb.h"
@@ -15,8 +15,8 @@ namespace tern::admin {
 [[nodiscard]] std::vector<ternmq::admin::v1::Hook> DescribeHooks(
     const std::vector<config::Hook>& settings, const hook::Hooks& hooks);
 
-// `hooks` was created from `settings`; both must outlive the table.
-void AddHookCalls(std::string node, const std::vector<config::Hook>& settings,
-                  const hook::Hooks& hooks, CallTable& table);
+// `hooks` was created from `settings`; both outlive the cluster's calls.
+void AddHookCalls(const std::vector<config::Hook>& settings, const hook::Hooks& hooks,
+                  Cluster& cluster);
 
 }  // namespace tern::admin

@@ -64,7 +64,7 @@ void OverviewService::Poll() {
   Overview overview;
   const bool is_sampled = reporter_.HasLease() && CollectOverview(kSamplePatience, overview).done();
   if (is_sampled) {
-    problems_.CheckSample(overview, nodes_, kSamplePatience);
+    problems_.CheckSample(overview, kSamplePatience);
   } else {
     problems_.CheckLocalView();
     overview.Clear();
@@ -73,9 +73,9 @@ void OverviewService::Poll() {
       now + (is_sampled && !overview.partial() ? sample_interval_ : kSampleRetryInterval);
   StoreTotals(overview, now);
   if (is_new_step) RecordStep(std::move(overview), step_s, now);
-  if (!is_sampled || nodes_ == nullptr) return;
+  if (!is_sampled) return;
   if (history_copy_attempts_left_ > 0) CopyHistoryFromPeers();
-  problems_.MaybeCopyFromPeers(*nodes_, kSamplePatience);
+  problems_.MaybeCopyFromPeers(kSamplePatience);
 }
 
 void OverviewService::StoreTotals(const Overview& overview, Clock::time_point taken) {

@@ -29,40 +29,34 @@ std::chrono::seconds ChooseSampleInterval(bool is_clustered, std::chrono::second
 
 }  // namespace
 
-OverviewService::OverviewService(NodeReporter reporter, const QuorumWatch* quorum,
+OverviewService::OverviewService(NodeReporter reporter, const QuorumWatch* quorum, Cluster& cluster,
                                  std::chrono::seconds sys_interval)
     : reporter_(std::move(reporter)),
       quorum_(quorum),
-      sample_interval_(ChooseSampleInterval(quorum != nullptr, sys_interval)) {}
-
-void OverviewService::AddNodeCalls(CallTable& table) const {
-  table.Describe(*Overview::descriptor()->file());
-  table.Add<v1::GetOverviewRequest, Overview>("GetOverview", [this](const auto&, auto& response) {
-    return ReadOwnNode(*response.add_nodes());
-  });
-  table.Add<v1::GetHistoryRequest, v1::GetHistoryResponse>(
-      "GetHistory", [this](const auto& request, auto& response) {
-        ReadOwnHistory(request.duration_s(), response);
-        return Outcome();
+      sample_interval_(ChooseSampleInterval(quorum != nullptr, sys_interval)),
+      cluster_(cluster),
+      problems_(reporter_, quorum, cluster) {
+  cluster.Add(
+      rpc::GetOverview,
+      [this](const auto&, auto& response) { return ReadOwnNode(*response.add_nodes()); },
+      [this](Cluster&, const auto&, auto& response) {
+        return CollectOverview(kOverviewPatience, response);
       });
-  problems_.AddCall(table);
-}
-
-void OverviewService::AddPublicCalls(Nodes* nodes, CallTable& table) {
-  nodes_ = nodes;
-  table.Add<v1::GetOverviewRequest, Overview>("GetOverview", [this](const auto&, auto& response) {
-    return CollectOverview(kOverviewPatience, response);
-  });
-  table.Add<v1::GetHistoryRequest, v1::GetHistoryResponse>(
-      "GetHistory", [this](const auto& request, auto& response) {
-        const std::uint32_t duration_s = request.duration_s();
-        if (duration_s > History::kSpanSeconds) {
-          return Outcome(Outcome::Kind::kInvalid,
-                         "duration_s: must be at most 3600; the history covers one hour");
-        }
-        return CollectHistory(duration_s == 0 ? History::kSpanSeconds : duration_s,
-                              kOverviewPatience, response);
-      });
+  const auto read_own_history = [this](const auto& request, auto& response) {
+    const std::scoped_lock lock(history_mutex_);
+    history_.Read(std::time(nullptr), request.duration_s(), response);
+    return Outcome();
+  };
+  cluster.Add(rpc::GetHistory, read_own_history,
+              [this](Cluster&, const auto& request, auto& response) {
+                const std::uint32_t duration_s = request.duration_s();
+                if (duration_s > History::kSpanSeconds) {
+                  return Outcome(Outcome::Kind::kInvalid,
+                                 "duration_s: must be at most 3600; the history covers one hour");
+                }
+                return CollectHistory(duration_s == 0 ? History::kSpanSeconds : duration_s,
+                                      kOverviewPatience, response);
+              });
 }
 
 Outcome OverviewService::ReadOwnNode(v1::OverviewNode& node) const {
@@ -79,69 +73,52 @@ Outcome OverviewService::CollectOverview(std::chrono::seconds patience, Overview
   *overview.mutable_time() = google::protobuf::util::TimeUtil::GetCurrentTime();
   overview.set_node(reporter_.name());
   if (!reporter_.ReadMembers(overview)) return TooSlow();
-  if (nodes_ != nullptr) {
-    CollectReports(patience, overview);
-    overview.set_quorum_problem(quorum_->GetStatus().problem);
-  } else if (Outcome read = ReadOwnNode(*overview.mutable_nodes(0)); !read.done()) {
-    return read;
-  }
+  if (Outcome read = CollectReports(patience, overview); !read.done()) return read;
+  if (quorum_ != nullptr) overview.set_quorum_problem(quorum_->GetStatus().problem);
   AddUpTotals(overview);
   return {};
 }
 
-void OverviewService::CollectReports(std::chrono::seconds patience, Overview& overview) const {
-  std::vector<Nodes::Errand<v1::GetOverviewRequest, Overview>> calls;
+Outcome OverviewService::CollectReports(std::chrono::seconds patience, Overview& overview) const {
+  std::vector<std::string> nodes;
   std::vector<v1::OverviewNode*> rows;
   for (v1::OverviewNode& row : *overview.mutable_nodes()) {
     if (row.state() != "up" && row.node() != reporter_.name()) continue;
-    calls.push_back({row.node(), {}});
+    nodes.push_back(row.node());
     rows.push_back(&row);
   }
-  nodes_->Run("GetOverview", calls, patience);
+  const auto calls = cluster_.CallNodes(nodes, rpc::GetOverview, {}, patience);
   for (std::size_t i = 0; i < calls.size(); ++i) {
     v1::OverviewNode& row = *rows[i];
-    if (!calls[i].outcome.done() || calls[i].answer.nodes().empty()) {
+    if (!calls[i].outcome.done() || calls[i].response.nodes().empty()) {
       row.set_state("unreachable");
       AddMissing(row.node(), calls[i].outcome, overview);
       continue;
     }
-    row.MergeFrom(calls[i].answer.nodes(0));
+    row.MergeFrom(calls[i].response.nodes(0));
     if (!row.report().serving()) {
       AddMissing(row.node(), {Outcome::Kind::kUnavailable, "the node has no serving lease"},
                  overview);
     }
   }
-}
-
-void OverviewService::ReadOwnHistory(std::uint32_t duration_s,
-                                     v1::GetHistoryResponse& response) const {
-  const std::scoped_lock lock(history_mutex_);
-  history_.Read(std::time(nullptr), duration_s, response);
+  // The rows of other nodes tell something even if no node has responded.
+  return overview.nodes_size() == 1 ? calls.RequireAny() : Outcome();
 }
 
 Outcome OverviewService::CollectHistory(std::uint32_t duration_s, std::chrono::seconds patience,
                                         v1::GetHistoryResponse& response) const {
-  if (nodes_ == nullptr) {
-    ReadOwnHistory(duration_s, response);
-    return {};
-  }
-  const auto members = nodes_->Up();
-  if (!members) return TooSlow();
   v1::GetHistoryRequest request;
   request.set_duration_s(duration_s);
-  std::vector<Nodes::Errand<v1::GetHistoryRequest, v1::GetHistoryResponse>> calls;
-  calls.reserve(members->size());
-  for (const Nodes::Place& member : *members) calls.push_back({member.name, request});
   const std::int64_t now_s = std::time(nullptr);
-  nodes_->Run("GetHistory", calls, patience);
+  const auto calls = cluster_.CallAll(rpc::GetHistory, request, patience);
+  calls.AddMissing(response);
   // The nodes are sorted by name, so every node picks the same points.
   History merged;
   for (const auto& call : calls) {
-    if (!call.outcome.done()) AddMissing(call.node, call.outcome, response);
-    for (const v1::HistoryPoint& point : call.answer.points()) merged.Add(point, now_s);
+    for (const v1::HistoryPoint& point : call.response.points()) merged.Add(point, now_s);
   }
   merged.Read(now_s, duration_s, response);
-  return {};
+  return calls.listing;
 }
 
 }  // namespace tern::admin

@@ -15,12 +15,11 @@
 #include <string>
 #include <vector>
 
-#include "broker/admin/api/call_table.h"
 #include "broker/admin/handlers/node_reporter.h"
 #include "broker/admin/handlers/problem_service.h"
 #include "broker/admin/handlers/quorum_watch.h"
 #include "broker/admin/metrics.h"
-#include "broker/admin/nodes/nodes.h"
+#include "broker/admin/nodes/cluster.h"
 #include "broker/admin/overview/history.h"
 #include "broker/admin/sys_topics.h"
 
@@ -28,14 +27,10 @@ namespace tern::admin {
 
 class OverviewService {
  public:
-  // `quorum` is null on a standalone node. A `sys_interval` of 0 means that $SYS is off.
-  OverviewService(NodeReporter reporter, const QuorumWatch* quorum,
+  // Adds its calls. `quorum` is null on a standalone node. A `sys_interval` of 0 turns $SYS off.
+  OverviewService(NodeReporter reporter, const QuorumWatch* quorum, Cluster& cluster,
                   std::chrono::seconds sys_interval);
 
-  // Adds the calls as this node answers them for other nodes.
-  void AddNodeCalls(CallTable& table) const;
-  // Replaces them by those for users. `nodes` is null on a standalone node.
-  void AddPublicCalls(Nodes* nodes, CallTable& table);
   void AddClusterMetrics(Metrics& metrics) const;
   void AddClusterSysTopics(SysTopics& topics) const;
 
@@ -50,9 +45,7 @@ class OverviewService {
 
   [[nodiscard]] Outcome ReadOwnNode(ternmq::admin::v1::OverviewNode& node) const;
   [[nodiscard]] Outcome CollectOverview(std::chrono::seconds patience, Overview& overview) const;
-  void CollectReports(std::chrono::seconds patience, Overview& overview) const;
-  void ReadOwnHistory(std::uint32_t duration_s,
-                      ternmq::admin::v1::GetHistoryResponse& response) const;
+  Outcome CollectReports(std::chrono::seconds patience, Overview& overview) const;
   [[nodiscard]] Outcome CollectHistory(std::uint32_t duration_s, std::chrono::seconds patience,
                                        ternmq::admin::v1::GetHistoryResponse& response) const;
 
@@ -65,8 +58,8 @@ class OverviewService {
   const NodeReporter reporter_;
   const QuorumWatch* const quorum_;
   const std::chrono::seconds sample_interval_;
-  Nodes* nodes_ = nullptr;
-  ProblemService problems_{reporter_, quorum_};
+  const Cluster& cluster_;
+  ProblemService problems_;
 
   mutable std::mutex totals_mutex_;  // of the next four; a reactor takes it for $SYS
   Totals totals_;

@@ -10,28 +10,10 @@ namespace tern::admin {
 
 namespace v1 = ternmq::admin::v1;
 
-namespace {
-
-// A node that was declared down but still runs may be the only one that knows why.
-ProblemDetector::Excluded AskExcludedNodes(const v1::GetOverviewResponse& overview,
-                                           const std::vector<std::string>& reachable, Nodes& nodes,
-                                           std::chrono::seconds patience) {
-  std::vector<Nodes::Errand<v1::ListProblemsRequest, v1::ListProblemsResponse>> calls;
-  for (const v1::OverviewNode& row : overview.nodes()) {
-    if (row.state() != "down" && row.state() != "joining") continue;
-    if (std::ranges::count(reachable, row.node()) != 0) calls.push_back({row.node(), {}});
-  }
-  nodes.Run("ListProblems", calls, patience);
-  ProblemDetector::Excluded excluded;
-  for (auto& call : calls) excluded[call.node] = std::move(call.answer);
-  return excluded;
-}
-
-}  // namespace
-
-void ProblemService::AddCall(CallTable& table) const {
-  table.Describe(*Response::descriptor()->file());
-  table.Add<v1::ListProblemsRequest, Response>("ListProblems", [this](const auto&, auto& response) {
+ProblemService::ProblemService(const NodeReporter& reporter, const QuorumWatch* quorum,
+                               Cluster& cluster)
+    : reporter_(reporter), quorum_(quorum), cluster_(cluster) {
+  cluster.Add(rpc::ListProblems, [this](const auto&, auto& response) {
     const std::scoped_lock lock(mutex_);
     response = header_;
     log_.Read(response);
@@ -39,11 +21,19 @@ void ProblemService::AddCall(CallTable& table) const {
   });
 }
 
-void ProblemService::CheckSample(const v1::GetOverviewResponse& overview, Nodes* nodes,
+void ProblemService::CheckSample(const v1::GetOverviewResponse& overview,
                                  std::chrono::seconds patience) {
+  // A node that was declared down but still runs may be the only one that knows why.
+  std::vector<std::string> running;
+  for (const v1::OverviewNode& row : overview.nodes()) {
+    if (quorum_ == nullptr || (row.state() != "down" && row.state() != "joining")) continue;
+    if (std::ranges::count(quorum_->GetStatus().reachable, row.node()) != 0) {
+      running.push_back(row.node());
+    }
+  }
   ProblemDetector::Excluded excluded;
-  if (nodes != nullptr) {
-    excluded = AskExcludedNodes(overview, quorum_->GetStatus().reachable, *nodes, patience);
+  for (auto& reply : cluster_.CallNodes(running, rpc::ListProblems, {}, patience)) {
+    excluded[reply.node] = std::move(reply.response);
   }
   Response header;
   for (const v1::OverviewNode& row : overview.nodes()) {
@@ -81,20 +71,13 @@ void ProblemService::RecordCheck(ProblemCheck check, Response header) {
   header_ = std::move(header);
 }
 
-void ProblemService::MaybeCopyFromPeers(Nodes& nodes, std::chrono::seconds patience) {
+void ProblemService::MaybeCopyFromPeers(std::chrono::seconds patience) {
   if (copy_attempts_left_ == 0) return;
-  const auto members = nodes.Up();
-  if (!members) return;
-  std::vector<Nodes::Errand<v1::ListProblemsRequest, Response>> calls;
-  for (const Nodes::Place& member : *members) {
-    if (member.name != reporter_.name()) calls.push_back({member.name, {}});
-  }
-  nodes.Run("ListProblems", calls, patience);
-  const bool is_complete =
-      std::ranges::all_of(calls, [](const auto& call) { return call.outcome.done(); });
-  copy_attempts_left_ = is_complete ? 0 : copy_attempts_left_ - 1;
+  const auto replies = cluster_.CallAll(rpc::ListProblems, {}, patience, {cluster_.self()});
+  if (!replies.listing.done()) return;
+  copy_attempts_left_ = replies.FindFailure() == nullptr ? 0 : copy_attempts_left_ - 1;
   const std::scoped_lock lock(mutex_);
-  for (const auto& call : calls) log_.Import(call.answer, std::time(nullptr));
+  for (const auto& reply : replies) log_.Import(reply.response, std::time(nullptr));
 }
 
 }  // namespace tern::admin

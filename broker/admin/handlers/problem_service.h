@@ -7,10 +7,9 @@
 #include <chrono>
 #include <mutex>
 
-#include "broker/admin/api/call_table.h"
 #include "broker/admin/handlers/node_reporter.h"
 #include "broker/admin/handlers/quorum_watch.h"
-#include "broker/admin/nodes/nodes.h"
+#include "broker/admin/nodes/cluster.h"
 #include "broker/admin/overview/problem_detector.h"
 #include "broker/admin/overview/problem_log.h"
 
@@ -18,19 +17,15 @@ namespace tern::admin {
 
 class ProblemService {
  public:
-  // Both outlive the service. `quorum` is null on a standalone node.
-  ProblemService(const NodeReporter& reporter, const QuorumWatch* quorum)
-      : reporter_(reporter), quorum_(quorum) {}
+  // Adds its call. The arguments outlive the service; `quorum` is null on a standalone node.
+  ProblemService(const NodeReporter& reporter, const QuorumWatch* quorum, Cluster& cluster);
 
-  void AddCall(CallTable& table) const;
-
-  // `nodes` is null on a standalone node.
-  void CheckSample(const ternmq::admin::v1::GetOverviewResponse& overview, Nodes* nodes,
+  void CheckSample(const ternmq::admin::v1::GetOverviewResponse& overview,
                    std::chrono::seconds patience);
   // In place of a sample that could not be taken.
   void CheckLocalView();
   // Does nothing unless this node has started or been cut off since the last copy.
-  void MaybeCopyFromPeers(Nodes& nodes, std::chrono::seconds patience);
+  void MaybeCopyFromPeers(std::chrono::seconds patience);
 
  private:
   using Response = ternmq::admin::v1::ListProblemsResponse;
@@ -40,6 +35,7 @@ class ProblemService {
 
   const NodeReporter& reporter_;
   const QuorumWatch* const quorum_;
+  const Cluster& cluster_;
   ProblemDetector detector_;
   int copy_attempts_left_ = kCopyAttempts;
 

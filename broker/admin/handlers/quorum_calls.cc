@@ -21,9 +21,11 @@ void CorrectMembers(const QuorumStatus& status, ternmq::admin::v1::ListMembersRe
   }
 }
 
+}  // namespace
+
 Outcome RunAndReportQuorum(const QuorumWatch& quorum, const Call& call,
-                           const google::protobuf::Message& request,
-                           google::protobuf::Message& response) {
+                           google::protobuf::Message& response,
+                           const std::function<Outcome()>& run) {
   using Kind = Outcome::Kind;
   namespace api = ternmq::admin::v1;
   // A change of membership would be judged by an outdated directory, and then time out.
@@ -31,7 +33,7 @@ Outcome RunAndReportQuorum(const QuorumWatch& quorum, const Call& call,
     const QuorumStatus before = quorum.GetStatus();
     if (before.lost) return {Kind::kUnavailable, before.problem};
   }
-  Outcome outcome = call.run(request, response);
+  Outcome outcome = run();
   if (outcome.kind() == Kind::kTimeout || outcome.kind() == Kind::kUnavailable) {
     const std::string problem = quorum.GetStatus().problem;
     if (problem.empty()) return outcome;
@@ -45,17 +47,6 @@ Outcome RunAndReportQuorum(const QuorumWatch& quorum, const Call& call,
         quorum.GetStatus().problem);
   }
   return outcome;
-}
-
-}  // namespace
-
-void ReportQuorumInCalls(const QuorumWatch& quorum, CallTable& table) {
-  for (Call& call : table.calls()) {
-    call.run = [&quorum, inner = call](const google::protobuf::Message& request,
-                                       google::protobuf::Message& response) {
-      return RunAndReportQuorum(quorum, inner, request, response);
-    };
-  }
 }
 
 }  // namespace tern::admin

@@ -6,7 +6,9 @@
 
 namespace tern::admin {
 
-// Wraps every call of the complete `table`. `quorum` must outlive it.
-void ReportQuorumInCalls(const QuorumWatch& quorum, CallTable& table);
+// See Api::QuorumStage.
+Outcome RunAndReportQuorum(const QuorumWatch& quorum, const Call& call,
+                           google::protobuf::Message& response,
+                           const std::function<Outcome()>& run);
 
 }  // namespace tern::admin

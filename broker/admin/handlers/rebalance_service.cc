@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "broker/admin/calls/ask.h"
 #include "storage/base/log.h"
 #include "ternmq/admin/v1/rebalance.pb.h"
 
@@ -12,46 +11,41 @@ namespace tern::admin {
 namespace {
 
 namespace v1 = ternmq::admin::v1;
-using ShedCall = Nodes::Errand<v1::ShedClientsRequest, v1::ShedClientsResponse>;
+using ShedCalls = Replies<v1::ShedClientsRequest, v1::ShedClientsResponse>;
 
 std::string DescribeAbsentNode(const std::string& node, const std::string& reason) {
   return "node " + node + " cannot take part in the rebalance: " + reason;
 }
 
 // Runs `method` on every node that is up, and returns the running or else the latest rebalance.
-Outcome CollectRebalance(Nodes* nodes, const char* method, v1::Rebalance& status) {
+Outcome CollectRebalance(const Cluster& cluster,
+                         rpc::Method<v1::RebalanceRequest, v1::Rebalance> method,
+                         const v1::RebalanceRequest& request, v1::Rebalance& status) {
   status.set_state("idle");
   status.set_message("no rebalance is running");
-  if (nodes == nullptr) return {};
-  const auto members = nodes->Up();
-  if (!members) return TooSlow();
-  std::vector<Nodes::Errand<v1::RebalanceRequest, v1::Rebalance>> calls;
-  for (const Nodes::Place& member : *members) calls.push_back({member.name, {}});
-  nodes->Run(method, calls);
+  const auto calls = cluster.CallAll(method, request);
   const auto rank = [](const v1::Rebalance& run) {
     return std::pair(run.state() == "running", run.id());
   };
   for (const auto& call : calls) {
-    if (rank(call.answer) > rank(status)) status = call.answer;
+    if (rank(call.response) > rank(status)) status = call.response;
   }
-  for (const auto& call : calls) {
-    if (!call.outcome.done()) AddMissing(call.node, call.outcome, status);
-  }
-  return {};
+  calls.AddMissing(status);
+  return calls.listing;
 }
 
-Outcome StartRebalance(Nodes* nodes, const v1::StartRebalanceRequest& options,
-                       v1::Rebalance& status) {
+Outcome StartRebalance(bool is_standalone, const Cluster& cluster,
+                       const v1::StartRebalanceRequest& options, v1::Rebalance& status) {
   if (options.rate() > 10'000) return {Outcome::Kind::kInvalid, "rate: expected at most 10000"};
   if (options.reconnect_timeout_s() > 3600) {
     return {Outcome::Kind::kInvalid, "reconnect_timeout_s: expected at most 3600"};
   }
-  if (nodes == nullptr) {
+  if (is_standalone) {
     status.set_state("done");
     status.set_message("a standalone node has nothing to balance");
     return {};
   }
-  Outcome outcome = CollectRebalance(nodes, "GetRebalance", status);
+  Outcome outcome = CollectRebalance(cluster, rpc::GetRebalance, {}, status);
   if (!outcome.done() || status.state() == "running") return outcome;
   if (!status.missing().empty()) {
     return {Outcome::Kind::kUnavailable,
@@ -62,36 +56,27 @@ Outcome StartRebalance(Nodes* nodes, const v1::StartRebalanceRequest& options,
   *request.mutable_options() = options;
   status.Clear();
   // Every node chooses the same coordinator, so simultaneous requests start one run.
-  const auto members = nodes->Up();
-  if (!members || members->empty()) return TooSlow();
-  return nodes->RunOn(members->front().name, "CoordinateRebalance", request, status);
+  std::vector<std::string> up;
+  if (Outcome listing = cluster.ListUp(up); !listing.done()) return listing;
+  return cluster.CallNode(up.empty() ? cluster.self() : up.front(), rpc::CoordinateRebalance,
+                          request, status);
 }
 
-// Returns the first failure, or nothing.
-std::string RunShedCalls(Nodes& nodes, std::chrono::steady_clock::time_point start,
-                         std::vector<ShedCall>& calls) {
+// Without a count, it only asks for the node's load.
+v1::ShedClientsRequest MakeShedRequest(std::chrono::steady_clock::time_point start,
+                                       std::uint32_t count = 0) {
   const auto age_ms = (std::chrono::steady_clock::now() - start) / std::chrono::milliseconds(1);
-  for (ShedCall& call : calls) call.request.set_age_ms_min(static_cast<std::uint64_t>(age_ms));
-  nodes.Run("ShedClients", calls);
-  for (const ShedCall& call : calls) {
-    if (!call.outcome.done()) return DescribeAbsentNode(call.node, call.outcome.sentence());
-  }
-  return {};
+  v1::ShedClientsRequest request;
+  request.set_age_ms_min(static_cast<std::uint64_t>(age_ms));
+  request.set_count(count);
+  return request;
 }
 
-// Likewise.
-std::string ReadNodeLoads(Nodes& nodes, std::chrono::steady_clock::time_point start,
-                          std::vector<RebalancePlanner::NodeLoad>& loads) {
-  const auto members = nodes.Up();
-  if (!members) return TooSlow().sentence();
-  std::vector<ShedCall> calls;
-  for (const Nodes::Place& member : *members) calls.push_back({member.name, {}});
-  std::string failure = RunShedCalls(nodes, start, calls);
-  for (const ShedCall& call : calls) {
-    if (!call.answer.serving()) continue;
-    loads.push_back({call.node, call.answer.clients(), call.answer.movable()});
-  }
-  return failure;
+// Empty if all have succeeded.
+std::string DescribeShedFailure(const ShedCalls& calls) {
+  const auto* const failed = calls.FindFailure();
+  return failed == nullptr ? calls.listing.sentence()
+                           : DescribeAbsentNode(failed->node, failed->outcome.sentence());
 }
 
 void LogRebalanceEnd(const RebalancePlanner& planner) {
@@ -105,42 +90,27 @@ void LogRebalanceEnd(const RebalancePlanner& planner) {
 
 }  // namespace
 
-void AddRebalanceCalls(Nodes* nodes, CallTable& table) {
-  table.Describe(*v1::Rebalance::descriptor()->file());
-  table.Add<v1::StartRebalanceRequest, v1::Rebalance>(
-      "StartRebalance", [nodes](const auto& request, auto& status) {
-        return StartRebalance(nodes, request, status);
-      });
-  for (const char* method : {"GetRebalance", "StopRebalance"}) {
-    table.Add<v1::RebalanceRequest, v1::Rebalance>(method,
-                                                   [nodes, method](const auto&, auto& status) {
-                                                     return CollectRebalance(nodes, method, status);
-                                                   });
-  }
-}
-
-void RebalanceService::AddNodeCalls(CallTable& table) {
-  AddRebalanceCalls(nullptr, table);
-  table.DescribeInternal(*v1::Rebalance::descriptor()->file(), "NodeRebalancing");
-  table.Add<v1::CoordinateRebalanceRequest, v1::Rebalance>(
-      "CoordinateRebalance", [this](const auto& request, auto& status) {
-        const std::scoped_lock lock(mutex_);
-        if (!is_running()) Start(request);
-        Report(status);
-        return Outcome();
-      });
-  for (const bool stops : {false, true}) {
-    table.Add<v1::RebalanceRequest, v1::Rebalance>(
-        stops ? "StopRebalance" : "GetRebalance", [this, stops](const auto&, auto& status) {
-          const std::scoped_lock lock(mutex_);
-          if (stops && is_running()) {
-            run_->planner.Stop("an operator stopped the rebalance");
-            LogRebalanceEnd(run_->planner);
-          }
-          Report(status);
-          return Outcome();
-        });
-  }
+RebalanceService::RebalanceService(Cluster& cluster, bool is_standalone) : cluster_(cluster) {
+  const auto report = [this](bool stops) {
+    return [this, stops](const auto&, auto& status) {
+      const std::scoped_lock lock(mutex_);
+      if (stops && is_running()) {
+        run_->planner.Stop("an operator stopped the rebalance");
+        LogRebalanceEnd(run_->planner);
+      }
+      Report(status);
+      return Outcome();
+    };
+  };
+  cluster.Add(rpc::StartRebalance, nullptr, std::bind_front(StartRebalance, is_standalone));
+  cluster.Add(rpc::GetRebalance, report(/*stops=*/false), CollectRebalance);
+  cluster.Add(rpc::StopRebalance, report(/*stops=*/true), CollectRebalance);
+  cluster.Add(rpc::CoordinateRebalance, [this](const auto& request, auto& status) {
+    const std::scoped_lock lock(mutex_);
+    if (!is_running()) Start(request);
+    Report(status);
+    return Outcome();
+  });
 }
 
 void RebalanceService::Start(const v1::CoordinateRebalanceRequest& request) {
@@ -170,14 +140,18 @@ void RebalanceService::Report(v1::Rebalance& status) const {
   }
 }
 
-void RebalanceService::Poll(Nodes& nodes) {
+void RebalanceService::Poll() {
   std::unique_lock lock(mutex_);
   if (!is_running()) return;
   const std::shared_ptr<Run> run = run_;
   RebalancePlanner& planner = run->planner;
   lock.unlock();
   std::vector<RebalancePlanner::NodeLoad> loads;
-  std::string failure = ReadNodeLoads(nodes, run->start, loads);
+  const ShedCalls counted = cluster_.CallAll(rpc::ShedClients, MakeShedRequest(run->start));
+  for (const auto& [node, request, load, outcome] : counted) {
+    if (load.serving()) loads.push_back({node, load.clients(), load.movable()});
+  }
+  std::string failure = DescribeShedFailure(counted);
   lock.lock();
   if (!planner.is_running()) return;
   if (!failure.empty()) planner.Stop(failure);
@@ -186,15 +160,14 @@ void RebalanceService::Poll(Nodes& nodes) {
       planner.Step(std::chrono::duration_cast<std::chrono::milliseconds>(elapsed), loads);
   if (!planner.is_running()) return LogRebalanceEnd(planner);
   lock.unlock();
-  std::vector<ShedCall> calls;
+  ShedCalls calls;
   for (std::size_t i = 0; i < counts.size(); ++i) {
-    if (counts[i] == 0) continue;
-    calls.push_back({loads[i].name, {}});
-    calls.back().request.set_count(counts[i]);
+    if (counts[i] != 0) calls.push_back({loads[i].name, MakeShedRequest(run->start, counts[i])});
   }
-  failure = RunShedCalls(nodes, run->start, calls);
+  cluster_.CallEach(rpc::ShedClients, calls);
+  failure = DescribeShedFailure(calls);
   lock.lock();
-  for (const ShedCall& call : calls) planner.RecordDisconnected(call.answer.disconnected());
+  for (const auto& call : calls) planner.RecordDisconnected(call.response.disconnected());
   if (failure.empty() || !planner.is_running()) return;
   planner.Stop(failure);
   LogRebalanceEnd(planner);

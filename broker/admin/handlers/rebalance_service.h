@@ -8,24 +8,17 @@
 #include <mutex>
 
 #include "broker/admin/handlers/rebalance_planner.h"
-#include "broker/admin/nodes/nodes.h"
-
-namespace ternmq::admin::v1 {
-class CoordinateRebalanceRequest;
-class Rebalance;
-}  // namespace ternmq::admin::v1
+#include "broker/admin/nodes/cluster.h"
 
 namespace tern::admin {
 
-// The calls for users. `nodes` is null on a standalone node.
-void AddRebalanceCalls(Nodes* nodes, CallTable& table);
-
 class RebalanceService {
  public:
-  // For the table that answers other nodes, which this outlives. Also describes ShedClients.
-  void AddNodeCalls(CallTable& table);
+  // Adds its calls.
+  RebalanceService(Cluster& cluster, bool is_standalone);
+
   // Takes one step of a running rebalance. Main thread, at most once a second.
-  void Poll(Nodes& nodes);
+  void Poll();
 
  private:
   struct Run {
@@ -39,6 +32,7 @@ class RebalanceService {
   void Start(const ternmq::admin::v1::CoordinateRebalanceRequest& request);
   void Report(ternmq::admin::v1::Rebalance& status) const;
 
+  const Cluster& cluster_;
   std::mutex mutex_;          // guards the pointer and the planner; not held during calls to nodes
   std::shared_ptr<Run> run_;  // the latest
 };

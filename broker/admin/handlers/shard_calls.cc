@@ -80,21 +80,42 @@ class ShardReader {
   replica::ShardLoop& loop_;
 };
 
+Outcome ListOwnShards(NodeCalls& node, const v1::ListShardsRequest& /*request*/,
+                      v1::ListShardsResponse& response) {
+  auto shards = AskPerShard(node.store(), [&node](replica::ShardLoop& loop, std::uint32_t number) {
+    v1::Shard shown;
+    ShardReader(node, loop).Read(number, shown);
+    return shown;
+  });
+  if (!shards) return TooSlow();
+  for (v1::Shard& shard : *shards) response.add_shards()->Swap(&shard);
+  return {};
+}
+
+// Each shard as its leader has it.
+Outcome ListShards(const Cluster& cluster, const v1::ListShardsRequest& request,
+                   v1::ListShardsResponse& response) {
+  const auto replies = cluster.CallAll(rpc::ListShards, request);
+  for (const auto& reply : replies) {
+    for (int i = 0; i < reply.response.shards_size(); ++i) {
+      const v1::Shard& shard = reply.response.shards(i);
+      if (i == response.shards_size()) {
+        // This node may have no replica, or one that is far behind.
+        v1::Shard& added = *response.add_shards() = shard;
+        added.clear_sessions();
+        added.clear_queued();
+        added.clear_retained();
+      }
+      if (shard.leader() == reply.node) *response.mutable_shards(i) = shard;
+    }
+  }
+  return replies.RequireAny();
+}
+
 }  // namespace
 
-void AddShardCalls(const StatusSources& sources, CallTable& table) {
-  table.Add<v1::ListShardsRequest, v1::ListShardsResponse>(
-      "ListShards", [&node = sources.calls](const auto&, auto& answer) {
-        auto shards =
-            AskPerShard(node.store(), [&node](replica::ShardLoop& loop, std::uint32_t number) {
-              v1::Shard shown;
-              ShardReader(node, loop).Read(number, shown);
-              return shown;
-            });
-        if (!shards) return TooSlow();
-        for (v1::Shard& shard : *shards) answer.add_shards()->Swap(&shard);
-        return Outcome();
-      });
+void AddShardCalls(const StatusSources& sources, Cluster& cluster) {
+  cluster.Add(rpc::ListShards, sources.calls.Bind(ListOwnShards), ListShards);
 }
 
 }  // namespace tern::admin

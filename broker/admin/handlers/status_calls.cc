@@ -5,6 +5,7 @@
 #include <string>
 
 #include "broker/admin/calls/ask_shards.h"
+#include "broker/admin/nodes/routes.h"
 #include "broker/config/version.h"
 #include "broker/session/counters.h"
 #include "broker/store/membership/cluster_membership.h"
@@ -78,14 +79,29 @@ void Show(const StatusSources& sources, v1::NodeStatus& status) {
   AddMessages(sources, status);
 }
 
+// The nodes that are down have a row too.
+void MergeStatuses(
+    const Replies<v1::GetClusterStatusRequest, v1::GetClusterStatusResponse>& replies,
+    v1::GetClusterStatusResponse& response) {
+  for (const auto& reply : replies) response.MergeFrom(reply.response);
+  for (const Cluster::Member& member : replies.down) {
+    v1::NodeStatus& down = *response.add_nodes();
+    down.set_node(member.name);
+    down.set_state(member.state);
+  }
+  std::stable_sort(response.mutable_nodes()->pointer_begin(),
+                   response.mutable_nodes()->pointer_end(),
+                   [](auto* left, auto* right) { return left->node() < right->node(); });
+}
+
 }  // namespace
 
-void AddStatusCalls(const StatusSources& sources, CallTable& table) {
-  table.Add<v1::GetClusterStatusRequest, v1::GetClusterStatusResponse>(
-      "GetClusterStatus", [sources](const auto&, auto& answer) {
-        Show(sources, *answer.add_nodes());
-        return Outcome();
-      });
+void AddStatusCalls(const StatusSources& sources, Cluster& cluster) {
+  const auto show_own = [sources](const auto&, auto& response) {
+    Show(sources, *response.add_nodes());
+    return Outcome();
+  };
+  cluster.Add(rpc::GetClusterStatus, show_own, OnAllNodes(MergeStatuses));
 }
 
 }  // namespace tern::admin

@@ -3,21 +3,20 @@
 
 #include <functional>
 
-#include "broker/admin/api/call_table.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/server.h"
 #include "broker/net/licence.h"
 
 namespace tern::admin {
 
-// What it is told from. All of it can be read by any thread, and outlives the table.
+// What it is told from. All of it can be read by any thread, and outlives the calls.
 struct StatusSources {
   NodeCalls& calls;
   const net::Licence* licence;  // null: a cluster of one
   std::function<Health()> ready;
 };
 
-void AddStatusCalls(const StatusSources& sources, CallTable& table);
-void AddShardCalls(const StatusSources& sources, CallTable& table);
+void AddStatusCalls(const StatusSources& sources, Cluster& cluster);
+void AddShardCalls(const StatusSources& sources, Cluster& cluster);
 
 }  // namespace tern::admin

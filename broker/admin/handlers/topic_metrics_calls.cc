@@ -5,14 +5,14 @@
 #include <utility>
 #include <vector>
 
-#include "broker/admin/calls/ask.h"
+#include "broker/admin/nodes/routes.h"
 #include "ternmq/admin/v1/topic_metrics.pb.h"
 
 namespace tern::admin {
 namespace {
 
 namespace v1 = ternmq::admin::v1;
-using TopicMetricsCall = Nodes::Errand<v1::ListTopicMetricsRequest, v1::ListTopicMetricsResponse>;
+using TopicMetricsCall = NodeCall<v1::ListTopicMetricsRequest, v1::ListTopicMetricsResponse>;
 
 // A silent node must not hold back the rates of the others for long.
 constexpr auto kTopicMetricsTimeout = std::chrono::seconds(2);
@@ -33,34 +33,25 @@ void AddTopicMetric(const v1::TopicMetric& part, v1::ListTopicMetricsResponse& r
 }
 
 void MarkUndeclaredFilters(const TopicMetricsCall& call, v1::ListTopicMetricsResponse& response) {
-  const auto& declared = call.answer.filters();
+  const auto& declared = call.response.filters();
   for (v1::TopicMetric& sum : *response.mutable_filters()) {
     const auto is_same = [&sum](const auto& each) { return each.filter() == sum.filter(); };
     if (std::none_of(declared.begin(), declared.end(), is_same)) sum.add_undeclared_on(call.node);
   }
 }
 
-Outcome ListClusterTopicMetrics(Nodes& nodes, v1::ListTopicMetricsResponse& response) {
-  const auto members = nodes.All();
-  if (!members) return TooSlow();
-  std::vector<TopicMetricsCall> calls;
-  for (const Nodes::Place& member : *members) {
-    if (member.up) {
-      calls.push_back({member.name, {}});
-    } else {
-      AddMissing(member.name, {Outcome::Kind::kUnavailable, "the node is " + member.state},
-                 response);
-    }
+void AddUpTopicMetrics(
+    const Replies<v1::ListTopicMetricsRequest, v1::ListTopicMetricsResponse>& replies,
+    v1::ListTopicMetricsResponse& response) {
+  for (const Cluster::Member& member : replies.down) {
+    AddMissing(member.name, {Outcome::Kind::kUnavailable, "the node is " + member.state}, response);
   }
-  nodes.Run("ListTopicMetrics", calls, kTopicMetricsTimeout);
-  for (const TopicMetricsCall& call : calls) {
-    if (!call.outcome.done()) AddMissing(call.node, call.outcome, response);
-    for (const v1::TopicMetric& part : call.answer.filters()) AddTopicMetric(part, response);
+  for (const TopicMetricsCall& call : replies) {
+    for (const v1::TopicMetric& part : call.response.filters()) AddTopicMetric(part, response);
   }
-  for (const TopicMetricsCall& call : calls) {
-    if (call.outcome.done()) MarkUndeclaredFilters(call, response);
+  for (const TopicMetricsCall& call : replies) {
+    if (call.done()) MarkUndeclaredFilters(call, response);
   }
-  return {};
 }
 
 }  // namespace
@@ -77,26 +68,19 @@ void CountTopics(std::span<const std::string> filters, NodeCalls& node, TopicMet
   }
 }
 
-void AddTopicMetricsCall(const TopicMetrics& metrics, CallTable& table) {
-  table.Describe(*v1::TopicMetric::descriptor()->file());
-  table.Add<v1::ListTopicMetricsRequest, v1::ListTopicMetricsResponse>(
-      "ListTopicMetrics", [&metrics](const auto&, auto& response) {
-        for (const TopicMetrics::Reading& reading : metrics.Read(TopicMetrics::Clock::now())) {
-          v1::TopicMetric& row = *response.add_filters();
-          row.set_filter(reading.filter);
-          row.set_messages(reading.messages);
-          row.set_payload_bytes(reading.payload_bytes);
-          row.set_messages_per_s(reading.messages_per_s);
-          row.set_payload_bytes_per_s(reading.payload_bytes_per_s);
-        }
-        return Outcome();
-      });
-}
-
-void AddClusterWideTopicMetrics(Nodes& nodes, CallTable& table) {
-  table.Add<v1::ListTopicMetricsRequest, v1::ListTopicMetricsResponse>(
-      "ListTopicMetrics",
-      [&nodes](const auto&, auto& response) { return ListClusterTopicMetrics(nodes, response); });
+void AddTopicMetricsCall(const TopicMetrics& metrics, Cluster& cluster) {
+  const auto list_own = [&metrics](const auto&, auto& response) {
+    for (const TopicMetrics::Reading& reading : metrics.Read(TopicMetrics::Clock::now())) {
+      v1::TopicMetric& row = *response.add_filters();
+      row.set_filter(reading.filter);
+      row.set_messages(reading.messages);
+      row.set_payload_bytes(reading.payload_bytes);
+      row.set_messages_per_s(reading.messages_per_s);
+      row.set_payload_bytes_per_s(reading.payload_bytes_per_s);
+    }
+    return Outcome();
+  };
+  cluster.Add(rpc::ListTopicMetrics, list_own, OnAllNodes(AddUpTopicMetrics, kTopicMetricsTimeout));
 }
 
 }  // namespace tern::admin

@@ -17,20 +17,16 @@ namespace v1 = ternmq::admin::v1;
 // A standby node learns the running definition four times a second.
 constexpr auto kBridgeReloadTimeout = std::chrono::seconds(2);
 
-void AddRemovedBridges(Nodes& nodes, std::span<const bridge::Bridges::Entry> removed,
+void AddRemovedBridges(const Cluster& cluster, std::span<const bridge::Bridges::Entry> removed,
                        std::vector<config::UnappliedEntry>& waiting) {
-  std::vector<Nodes::Errand<v1::ListBridgesRequest, v1::ListBridgesResponse>> calls;
-  for (const Nodes::Place& node : nodes.Up().value_or(std::vector<Nodes::Place>())) {
-    calls.push_back({node.name, {}});
-  }
-  nodes.Run("ListBridges", calls, kBridgeReloadTimeout);
+  const auto calls = cluster.CallAll(rpc::ListBridges, {}, kBridgeReloadTimeout);
   for (const bridge::Bridges::Entry& entry : removed) {
     const auto is_configured = [&entry](const v1::Bridge& report) {
       return report.name() == entry.definition.name && !report.configured_on().empty();
     };
     std::string names;
     for (const auto& call : calls) {
-      if (call.outcome.done() && std::ranges::none_of(call.answer.bridges(), is_configured))
+      if (call.outcome.done() && std::ranges::none_of(call.response.bridges(), is_configured))
         continue;
       names.append(names.empty() ? "" : ", ").append(call.node);
       if (!call.outcome.done()) names += " (no response)";
@@ -43,7 +39,8 @@ void AddRemovedBridges(Nodes& nodes, std::span<const bridge::Bridges::Entry> rem
 
 }  // namespace
 
-std::vector<config::UnappliedEntry> ListWaitingBridges(Nodes& nodes, const bridge::Bridges& bridges,
+std::vector<config::UnappliedEntry> ListWaitingBridges(const Cluster& cluster,
+                                                       const bridge::Bridges& bridges,
                                                        std::vector<bridge::Bridges::Entry> before,
                                                        std::span<const config::Bridge> configured) {
   std::vector<config::UnappliedEntry> waiting;
@@ -69,7 +66,7 @@ std::vector<config::UnappliedEntry> ListWaitingBridges(Nodes& nodes, const bridg
              ? "it cannot run here: " + status.last_error
              : "no node runs this definition yet; reload the node that runs the bridge"});
   }
-  if (!before.empty()) AddRemovedBridges(nodes, before, waiting);
+  if (!before.empty()) AddRemovedBridges(cluster, before, waiting);
   return waiting;
 }
 

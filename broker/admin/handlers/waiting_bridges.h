@@ -4,7 +4,7 @@
 #include <span>
 #include <vector>
 
-#include "broker/admin/nodes/nodes.h"
+#include "broker/admin/nodes/cluster.h"
 #include "broker/bridge/bridges.h"
 #include "broker/config/unapplied.h"
 
@@ -12,7 +12,7 @@ namespace tern::admin {
 
 // `before` is what `bridges` listed before `configured` was applied. May wait a few seconds.
 [[nodiscard]] std::vector<config::UnappliedEntry> ListWaitingBridges(
-    Nodes& nodes, const bridge::Bridges& bridges, std::vector<bridge::Bridges::Entry> before,
-    std::span<const config::Bridge> configured);
+    const Cluster& cluster, const bridge::Bridges& bridges,
+    std::vector<bridge::Bridges::Entry> before, std::span<const config::Bridge> configured);
 
 }  // namespace tern::admin

@@ -7,7 +7,6 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/admin/nodes/cluster_calls.h"
 #include "broker/admin/search/node_scan.h"
 #include "broker/admin/search/top_rows.h"
 
@@ -22,7 +21,8 @@ class SearchCoordinator {
                     v1::SearchClientsResponse& response)
       : query_(query), run_(run), response_(response) {}
 
-  Outcome Search(const std::vector<Nodes::Place>& nodes, const v1::SearchClientsRequest& request) {
+  Outcome Search(const std::vector<Cluster::Member>& nodes,
+                 const v1::SearchClientsRequest& request) {
     v1::ScanRequest scan;
     *scan.mutable_query() = request;
     CollectConnections(nodes, scan);
@@ -50,28 +50,28 @@ class SearchCoordinator {
   }
 
   void MergeRows(const ScanCall& call) {
-    for (const v1::ScanRow& row : call.answer.rows()) {
+    for (const v1::ScanRow& row : call.response.rows()) {
       top_.Offer(row.client_id(), {row.connection(), row.durable(), row.queued(), row.dropped(),
                                    row.dropped_slow()});
       if (row.durable()) leader_by_client_[row.client_id()] = call.node;
     }
-    has_more_ = has_more_ || call.answer.more();
+    has_more_ = has_more_ || call.response.more();
   }
 
   // Adds to `scan` what the shard leaders need to know about connections.
-  void CollectConnections(const std::vector<Nodes::Place>& nodes, v1::ScanRequest& scan) {
+  void CollectConnections(const std::vector<Cluster::Member>& nodes, v1::ScanRequest& scan) {
     scan.set_step(v1::ScanRequest::CONNECTIONS);
     std::vector<ScanCall> calls;
-    for (const Nodes::Place& node : nodes) {
-      if (node.up) calls.push_back({node.name, scan});
+    for (const Cluster::Member& node : nodes) {
+      if (node.is_up) calls.push_back({node.name, scan});
     }
     RunStep(calls);
     for (const ScanCall& call : calls) {
       MergeRows(call);
-      response_.set_matched(response_.matched() + call.answer.matched());
-      reactors_by_node_[call.node] = call.answer.reactors();
-      scan.mutable_durable()->MergeFrom(call.answer.durable());
-      if (call.node == query_.node) *scan.mutable_node_reactors() = call.answer.reactors();
+      response_.set_matched(response_.matched() + call.response.matched());
+      reactors_by_node_[call.node] = call.response.reactors();
+      scan.mutable_durable()->MergeFrom(call.response.durable());
+      if (call.node == query_.node) *scan.mutable_node_reactors() = call.response.reactors();
     }
   }
 
@@ -86,8 +86,9 @@ class SearchCoordinator {
     std::map<std::uint32_t, std::uint32_t> matched;
     for (const ScanCall& call : calls) {
       MergeRows(call);
-      shards = call.answer.shards();
-      matched.insert(call.answer.matched_by_shard().begin(), call.answer.matched_by_shard().end());
+      shards = call.response.shards();
+      matched.insert(call.response.matched_by_shard().begin(),
+                     call.response.matched_by_shard().end());
     }
     for (const auto& [shard, count] : matched) response_.set_matched(response_.matched() + count);
     std::string unscanned;
@@ -126,8 +127,9 @@ class SearchCoordinator {
     }
     RunStep(calls);
     for (const ScanCall& call : calls) {
-      for (const v1::Client& client : call.answer.clients()) clients_[client.client_id()] = client;
-      for (const v1::Session& each : call.answer.sessions()) sessions_[each.client_id()] = each;
+      for (const v1::Client& client : call.response.clients())
+        clients_[client.client_id()] = client;
+      for (const v1::Session& each : call.response.sessions()) sessions_[each.client_id()] = each;
     }
   }
 
@@ -188,12 +190,12 @@ class SearchCoordinator {
 
 }  // namespace
 
-Outcome SearchClients(const std::vector<Nodes::Place>& nodes, const RunScanCalls& run,
+Outcome SearchClients(const std::vector<Cluster::Member>& nodes, const RunScanCalls& run,
                       const v1::SearchClientsRequest& request,
                       v1::SearchClientsResponse& response) {
   SearchQuery query;
   if (Outcome parsed = ParseSearchQuery(request, query); !parsed.done()) return parsed;
-  if (!query.node.empty() && std::ranges::count(nodes, query.node, &Nodes::Place::name) == 0) {
+  if (!query.node.empty() && std::ranges::count(nodes, query.node, &Cluster::Member::name) == 0) {
     return RejectUnknownNode(query.node);
   }
   return SearchCoordinator(query, run, response).Search(nodes, request);

@@ -6,17 +6,17 @@
 #include <vector>
 
 #include "broker/admin/api/outcome.h"
-#include "broker/admin/nodes/nodes.h"
+#include "broker/admin/nodes/cluster.h"
 #include "ternmq/admin/v1/search.pb.h"
 
 namespace tern::admin {
 
-using ScanCall = Nodes::Errand<ternmq::admin::v1::ScanRequest, ternmq::admin::v1::ScanResponse>;
+using ScanCall = NodeCall<ternmq::admin::v1::ScanRequest, ternmq::admin::v1::ScanResponse>;
 // Sends each request to its node, and returns when all have an outcome.
 using RunScanCalls = std::function<void(std::vector<ScanCall>& calls)>;
 
 // A node that fails a step is reported in `missing` and is not called again.
-Outcome SearchClients(const std::vector<Nodes::Place>& nodes, const RunScanCalls& run,
+Outcome SearchClients(const std::vector<Cluster::Member>& nodes, const RunScanCalls& run,
                       const ternmq::admin::v1::SearchClientsRequest& request,
                       ternmq::admin::v1::SearchClientsResponse& response);
 

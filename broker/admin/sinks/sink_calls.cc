@@ -32,25 +32,17 @@ class SinkService {
     const streams::Stream& stream;
   };
 
-  SinkService(NodeCalls& node, Nodes* nodes, const sink::Sinks& sinks,
+  SinkService(NodeCalls& node, const Cluster& cluster, const sink::Sinks& sinks,
               DefinitionService& definitions)
-      : node_(node),
-        nodes_(nodes),
-        sinks_(sinks),
-        definitions_(definitions),
-        own_(WithNodeSinkCalls(node, sinks, {})) {}
+      : node_(node), cluster_(cluster), sinks_(sinks), definitions_(definitions) {}
 
-  // Looks up the request's sink, and calls `method` with it.
-  template <typename Request, typename Response>
-  static void AddRoute(const std::shared_ptr<SinkService>& self, CallTable& table, const char* name,
-                       Outcome (SinkService::*method)(const Found&, const Request&, Response&)) {
-    table.Add<Request, Response>(name, [self, method](const Request& request, Response& response) {
-      const auto catalog = GetCatalog(self->node_);
-      const streams::Queue* const sink = catalog->FindQueue(request.name());
-      if (sink == nullptr || !sink->is_sink) return self->ReportUnknown(request.name());
-      return (*self.*method)({catalog, *sink, *catalog->FindStream(sink->stream)}, request,
-                             response);
-    });
+  // Looks up the request's sink, and calls `handler` with it.
+  Outcome RunOnSink(auto handler, const auto& request, auto& response) {
+    const auto catalog = GetCatalog(node_);
+    const streams::Queue* const sink = catalog->FindQueue(request.name());
+    if (sink == nullptr || !sink->is_sink) return ReportUnknown(request.name());
+    return (this->*handler)({catalog, *sink, *catalog->FindStream(sink->stream)}, request,
+                            response);
   }
 
   Outcome List(const v1::ListSinksRequest& request, v1::ListSinksResponse& response) {
@@ -103,15 +95,15 @@ class SinkService {
 
   Outcome Skip(const Found& /*found*/, const v1::SinkName& request,
                v1::SkipSinkResponse& response) {
-    const auto calls = RunEverywhere<v1::SkipSinkResponse>("SkipSinkHere", request);
-    if (calls.empty()) return TooSlow();
+    const auto calls = cluster_.CallAll(rpc::SkipSinkHere, request, kStreamStatusTimeout);
+    if (!calls.listing.done()) return calls.listing;
     for (const auto& call : calls) {
       if (!call.outcome.done()) {
         return {Outcome::Kind::kTimeout,
                 "node " + call.node + " did not respond, but messages may have been skipped; see " +
                     request.name() + ".dead"};
       }
-      response.MergeFrom(call.answer);
+      response.MergeFrom(call.response);
     }
     std::sort(response.mutable_partitions()->begin(), response.mutable_partitions()->end());
     if (!response.partitions().empty()) return {};
@@ -200,54 +192,43 @@ class SinkService {
     return ChangeDefinitions(definitions_, edit, response);
   }
 
-  // On each live node. Empty if this one is too busy to list them.
-  template <typename Response, typename Request>
-  std::vector<Nodes::Errand<Request, Response>> RunEverywhere(const char* method,
-                                                              const Request& request) {
-    std::vector<Nodes::Errand<Request, Response>> calls;
-    if (nodes_ == nullptr) {
-      calls.push_back({node_.name(), request});
-      calls.front().outcome = own_.FindMethod(method)->run(request, calls.front().answer);
-    } else if (const auto live = nodes_->Up()) {
-      for (const Nodes::Place& place : *live) calls.push_back({place.name, request});
-      nodes_->Run(method, calls, kStreamStatusTimeout);
-    }
-    return calls;
-  }
-
   SinkReports FetchReports() {
     SinkReports reports;
-    for (auto& call : RunEverywhere<v1::SinkReport>("ReportSinks", v1::ListSinksRequest())) {
-      if (call.outcome.done()) reports[call.node] = std::move(call.answer);
+    for (auto& call : cluster_.CallAll(rpc::ReportSinks, {}, kStreamStatusTimeout)) {
+      if (call.outcome.done()) reports[call.node] = std::move(call.response);
     }
     return reports;
   }
 
   NodeCalls& node_;
-  Nodes* const nodes_;
+  const Cluster& cluster_;
   const sink::Sinks& sinks_;
   DefinitionService& definitions_;
-  const CallTable own_;
 };
 
 }  // namespace
 
-void AddSinkCalls(NodeCalls& node, Nodes* nodes, const sink::Sinks& sinks,
-                  DefinitionService& definitions, CallTable& table) {
-  const auto service = std::make_shared<SinkService>(node, nodes, sinks, definitions);
-  table.Describe(*v1::SinkName::descriptor()->file());
-  table.Add<v1::ListSinksRequest, v1::ListSinksResponse>(
-      "ListSinks", std::bind_front(&SinkService::List, service));
-  table.Add<v1::TestSinkRequest, v1::TestSinkResponse>(
-      "TestSink", std::bind_front(&ProbeSink, std::ref(node), std::cref(sinks)));
-  SinkService::AddRoute(service, table, "GetSink", &SinkService::Get);
-  SinkService::AddRoute(service, table, "PauseSink", &SinkService::Pause);
-  SinkService::AddRoute(service, table, "ResumeSink", &SinkService::Resume);
-  SinkService::AddRoute(service, table, "SkipSink", &SinkService::Skip);
-  SinkService::AddRoute(service, table, "RetrySink", &SinkService::Retry);
-  SinkService::AddRoute(service, table, "DiscardSinkDeadLetters", &SinkService::Discard);
-  SinkService::AddRoute(service, table, "SeekSink", &SinkService::Seek);
-  SinkService::AddRoute(service, table, "DeleteSink", &SinkService::Delete);
+void AddSinkCalls(NodeCalls& node, const sink::Sinks& sinks, DefinitionService& definitions,
+                  Cluster& cluster) {
+  AddNodeSinkCalls(node, sinks, cluster);
+  const auto service = std::make_shared<SinkService>(node, cluster, sinks, definitions);
+  const auto add = [&](auto method, auto handler) {
+    cluster.Add(method, nullptr, [=](Cluster&, const auto& request, auto& response) {
+      return service->RunOnSink(handler, request, response);
+    });
+  };
+  cluster.Add(rpc::ListSinks, nullptr, [service](Cluster&, const auto& request, auto& response) {
+    return service->List(request, response);
+  });
+  cluster.Add(rpc::TestSink, std::bind_front(node.Bind(ProbeSink), std::cref(sinks)));
+  add(rpc::GetSink, &SinkService::Get);
+  add(rpc::PauseSink, &SinkService::Pause);
+  add(rpc::ResumeSink, &SinkService::Resume);
+  add(rpc::SkipSink, &SinkService::Skip);
+  add(rpc::RetrySink, &SinkService::Retry);
+  add(rpc::DiscardSinkDeadLetters, &SinkService::Discard);
+  add(rpc::SeekSink, &SinkService::Seek);
+  add(rpc::DeleteSink, &SinkService::Delete);
 }
 
 }  // namespace tern::admin

@@ -70,13 +70,10 @@ v1::SinkReport MakeSinkReport(const sink::Sinks& sinks, const std::set<std::uint
   return report;
 }
 
-CallTable WithNodeSinkCalls(NodeCalls& node, const sink::Sinks& sinks, CallTable table) {
-  table.DescribeInternal(*v1::SinkReport::descriptor()->file(), "NodeSinks");
-  table.Add<v1::ListSinksRequest, v1::SinkReport>(
-      "ReportSinks", std::bind_front(&ReportSinks, std::ref(node.store()), std::cref(sinks)));
-  table.Add<v1::SinkName, v1::SkipSinkResponse>("SkipSinkHere",
-                                                std::bind_front(&SkipSinkHere, std::cref(sinks)));
-  return table;
+void AddNodeSinkCalls(NodeCalls& node, const sink::Sinks& sinks, Cluster& cluster) {
+  cluster.Add(rpc::ReportSinks,
+              std::bind_front(&ReportSinks, std::ref(node.store()), std::cref(sinks)));
+  cluster.Add(rpc::SkipSinkHere, std::bind_front(&SkipSinkHere, std::cref(sinks)));
 }
 
 }  // namespace tern::admin

@@ -19,8 +19,7 @@ namespace tern::admin {
 [[nodiscard]] ternmq::admin::v1::SinkReport MakeSinkReport(
     const sink::Sinks& sinks, const std::set<std::uint32_t>& led_shards);
 
-// Returns `table` with the service NodeSinks.
-[[nodiscard]] CallTable WithNodeSinkCalls(NodeCalls& node, const sink::Sinks& sinks,
-                                          CallTable table);
+// The service NodeSinks.
+void AddNodeSinkCalls(NodeCalls& node, const sink::Sinks& sinks, Cluster& cluster);
 
 }  // namespace tern::admin

@@ -3,7 +3,6 @@ tern_library(tern_admin_streams
     backup_calls.cc
     dead_letters.cc
     definition_calls.cc
-    definition_files.cc
     definition_service.cc
     definition_warnings.cc
     durable_readers.cc

@@ -321,9 +321,9 @@ Outcome ImportRecords(const RemotePartition& partition, const v1::ImportRecordsR
 }
 
 template <typename Request, typename Response>
-void AddPartitionCall(NodeCalls& node, CallTable& table, const char* method,
-                      Outcome (*run)(const RemotePartition&, const Request&, Response&)) {
-  table.Add<Request, Response>(method, [&node, run](const Request& request, Response& response) {
+auto OnPartition(NodeCalls& node,
+                 Outcome (*run)(const RemotePartition&, const Request&, Response&)) {
+  return [&node, run](const Request& request, Response& response) {
     const auto catalog = GetCatalog(node);
     const streams::Stream* const stream = catalog->FindStream(request.stream());
     if (stream == nullptr) return Outcome(Kind::kNotFound, "no stream named " + request.stream());
@@ -332,17 +332,16 @@ void AddPartitionCall(NodeCalls& node, CallTable& table, const char* method,
                      "partition: expected 0 to " + std::to_string(stream->partitions - 1));
     }
     return run({node, *catalog, *stream, {stream->id, request.partition()}}, request, response);
-  });
+  };
 }
 
 }  // namespace
 
-void AddStreamBackupCalls(NodeCalls& node, CallTable& table) {
-  table.Describe(*v1::StoredRecord::descriptor()->file());
-  AddPartitionCall(node, table, "ExportPartition", ExportPartition);
-  AddPartitionCall(node, table, "ExportRecords", ExportRecords);
-  AddPartitionCall(node, table, "ImportRecords", ImportRecords);
-  table.TakeBodies("ImportRecords", table.FindMethod("ImportRetained")->body_bytes_max);
+void AddStreamBackupCalls(NodeCalls& node, Cluster& cluster) {
+  cluster.Add(rpc::ExportPartition, OnPartition(node, ExportPartition));
+  cluster.Add(rpc::ExportRecords, OnPartition(node, ExportRecords));
+  cluster.Add(rpc::ImportRecords, OnPartition(node, ImportRecords)).body_bytes_max =
+      LongestImport(node.settings());
 }
 
 }  // namespace tern::admin

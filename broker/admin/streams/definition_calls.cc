@@ -75,18 +75,6 @@ streams::MaybeRejection PutDefinition(const Request& request, streams::Editor& e
   return editor.Put(spec, kMode);
 }
 
-template <typename Request>
-void AddDefinitionCall(DefinitionService& service, CallTable& table, const char* method,
-                       streams::MaybeRejection (*edit)(const Request&, streams::Editor&)) {
-  table.Add<Request, v1::DefinitionChange>(
-      method, [&service, edit](const Request& request, auto& response) {
-        return ChangeDefinitions(
-            service,
-            [&](streams::Editor& editor, const auto& /*files*/) { return edit(request, editor); },
-            response);
-      });
-}
-
 }  // namespace
 
 Outcome ChangeDefinitions(DefinitionService& service, const DefinitionService::Edit& edit,
@@ -99,23 +87,26 @@ Outcome ChangeDefinitions(DefinitionService& service, const DefinitionService::E
   return outcome;
 }
 
-void AddDefinitionCalls(DefinitionService& service, CallTable& table) {
+void AddDefinitionCalls(DefinitionService& service, Cluster& cluster) {
   using streams::QueueSpec;
   using streams::StreamSpec;
   constexpr auto kCreate = streams::Editor::Mode::kCreate;
   constexpr auto kUpdate = streams::Editor::Mode::kUpdate;
-  const auto add = [&](const char* method, auto* edit) {
-    AddDefinitionCall(service, table, method, edit);
+  const auto add = [&](auto method, auto edit) {
+    cluster.Add(method, nullptr, [&service, edit](Cluster&, const auto& request, auto& response) {
+      return ChangeDefinitions(
+          service,
+          [&](streams::Editor& editor, const auto& /*files*/) { return edit(request, editor); },
+          response);
+    });
   };
-  add("CreateStream", &PutDefinition<StreamSpec, kCreate, v1::StreamDefinition>);
-  add("UpdateStream", &PutDefinition<StreamSpec, kUpdate, v1::StreamDefinition>);
-  add("CreateQueue", &PutDefinition<QueueSpec, kCreate, v1::QueueDefinition>);
-  add("UpdateQueue", &PutDefinition<QueueSpec, kUpdate, v1::QueueDefinition>);
-  AddDefinitionCall<v1::StreamName>(
-      service, table, "DeleteStream",
+  add(rpc::CreateStream, &PutDefinition<StreamSpec, kCreate, v1::StreamDefinition>);
+  add(rpc::UpdateStream, &PutDefinition<StreamSpec, kUpdate, v1::StreamDefinition>);
+  add(rpc::CreateQueue, &PutDefinition<QueueSpec, kCreate, v1::QueueDefinition>);
+  add(rpc::UpdateQueue, &PutDefinition<QueueSpec, kUpdate, v1::QueueDefinition>);
+  add(rpc::DeleteStream,
       [](const auto& request, auto& editor) { return editor.DeleteStream(request.name()); });
-  AddDefinitionCall<v1::StreamName>(
-      service, table, "DeleteQueue",
+  add(rpc::DeleteQueue,
       [](const auto& request, auto& editor) { return editor.DeleteQueue(request.name()); });
 }
 

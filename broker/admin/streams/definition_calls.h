@@ -1,7 +1,6 @@
 // The calls of streams.proto that create, change and delete streams and queues.
 #pragma once
 
-#include "broker/admin/api/call_table.h"
 #include "broker/admin/streams/definition_service.h"
 #include "ternmq/admin/v1/streams.pb.h"
 
@@ -11,7 +10,6 @@ namespace tern::admin {
 Outcome ChangeDefinitions(DefinitionService& service, const DefinitionService::Edit& edit,
                           ternmq::admin::v1::DefinitionChange& response);
 
-// After AddStreamCalls().
-void AddDefinitionCalls(DefinitionService& service, CallTable& table);
+void AddDefinitionCalls(DefinitionService& service, Cluster& cluster);
 
 }  // namespace tern::admin

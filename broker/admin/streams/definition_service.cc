@@ -6,10 +6,12 @@
 #include <utility>
 
 #include "broker/admin/accounts/account_service.h"
-#include "broker/admin/accounts/cluster_change.h"
+#include "broker/admin/calls/ask.h"
+#include "broker/admin/nodes/in_force.h"
 #include "broker/admin/streams/definition_warnings.h"
 #include "broker/admin/streams/stream_status.h"
 #include "broker/streams/definitions/encoding.h"
+#include "broker/tenancy/names.h"
 #include "storage/base/fields.h"
 #include "storage/base/log.h"
 #include "ternmq/admin/v1/definitions.pb.h"
@@ -37,27 +39,20 @@ bool HasQueueStarted(const StreamStatus& status, const streams::Queue& queue) {
 
 }  // namespace
 
-DefinitionService::DefinitionService(NodeCalls& node, AccountService& accounts,
+DefinitionService::DefinitionService(NodeCalls& node, Cluster& cluster, AccountService& accounts,
                                      std::function<config::NodeCapacity()> read_capacity)
-    : node_(node), accounts_(accounts), read_capacity_(std::move(read_capacity)) {
+    : node_(node),
+      cluster_(cluster),
+      accounts_(accounts),
+      read_capacity_(std::move(read_capacity)) {
   accounts.replica().WatchDefinitions([&store = node.store()](const streams::Definitions& next) {
     store.shared().catalog_source.Publish(next);
     store.Wake();
   });
-}
-
-CallTable DefinitionService::WithNodeCalls(CallTable table) {
-  table.DescribeInternal(*v1::DefinitionStatus::descriptor()->file(), "NodeDefinitions");
-  table.Add<v1::DefinitionStatusRequest, v1::DefinitionStatus>(
-      "GetDefinitionStatus", [this](const auto&, auto& status) { return ReadNodeStatus(status); });
-  table.Add<v1::DefinitionEntry, v1::DefinitionStatus>(
-      "CommitDefinitions", [this](const auto& request, auto&) { return CommitHere(request); });
-  return table;
-}
-
-void DefinitionService::Attach(Nodes* nodes, const CallTable& calls) {
-  nodes_ = nodes;
-  user_calls_ = calls;
+  cluster.Add(rpc::GetDefinitionStatus,
+              [this](const auto&, auto& status) { return ReadNodeStatus(status); });
+  cluster.Add(rpc::CommitDefinitions,
+              [this](const auto& request, auto&) { return CommitHere(request); });
 }
 
 void DefinitionService::SetFileEntries(FileEntries entries) {
@@ -75,19 +70,11 @@ std::string DefinitionService::ExplainDiskExcess() const {
 }
 
 std::vector<config::NodeCapacity> DefinitionService::ReadCapacities() const {
-  if (nodes_ == nullptr) return {read_capacity_()};
-  const auto members = nodes_->All();
-  if (!members) return {config::NodeCapacity()};
-  std::vector<Nodes::Errand<v1::DefinitionStatusRequest, v1::DefinitionStatus>> calls;
-  for (const Nodes::Place& node : *members) {
-    if (node.up) calls.push_back({node.name, {}});
+  const auto replies = cluster_.CallAll(rpc::GetDefinitionStatus, {}, kConfirmationTimeout);
+  std::vector<config::NodeCapacity> capacities(replies.listing.done() ? replies.down.size() : 1);
+  for (const auto& [node, request, status, outcome] : replies) {
+    capacities.push_back({status.disk_bytes(), status.memory_bytes(), status.max_connections()});
   }
-  nodes_->Run("GetDefinitionStatus", calls, std::chrono::seconds(2));
-  std::vector<config::NodeCapacity> capacities(members->size());
-  std::ranges::transform(calls, capacities.begin(), [](const auto& call) {
-    return config::NodeCapacity{call.answer.disk_bytes(), call.answer.memory_bytes(),
-                                call.answer.max_connections()};
-  });
   return capacities;
 }
 
@@ -104,13 +91,9 @@ Outcome DefinitionService::Change(const Edit& edit, std::chrono::seconds patienc
   }
   changed.revision = after.revision;
   if (after.revision == before->definitions().revision) return {};
-  if (nodes_ != nullptr) {
-    Outcome outcome = cluster_change::AwaitEverywhere<v1::DefinitionStatus>(
-        *nodes_, "GetDefinitionStatus", v1::DefinitionStatusRequest(), after.revision,
-        [this] { return ReadCatalog()->definitions().revision; });
-    if (!outcome.done()) return outcome;
-  }
-  changed.warnings = FindDefinitionWarnings(user_calls_, before->definitions(), after,
+  Outcome in_force = AwaitInForce(cluster_, rpc::GetDefinitionStatus, {}, after.revision);
+  if (!in_force.done()) return in_force;
+  changed.warnings = FindDefinitionWarnings(cluster_, before->definitions(), after,
                                             node_.store().shared().ledger.stored_quota_sum());
   for (const std::string& warning : changed.warnings) log::Warn(warning);
   return AwaitQueueStarts(before->definitions().last_id, after.last_id);
@@ -137,6 +120,22 @@ Outcome DefinitionService::ReadFiles(std::chrono::seconds patience, Files& files
   return Change(read, patience, changed);
 }
 
+Outcome DefinitionService::CheckTenantIsUnconfigured(const std::string& tenant) {
+  Files files;
+  Outcome outcome = ReadFiles(std::chrono::seconds(5), files);
+  for (const auto& [node, entries] : files) {
+    auto entry = entries.find(MakeFileEntryKey("tenant", tenant));
+    if (entry == entries.end()) {
+      entry = entries.lower_bound(tenancy::QualifyStream(tenant, ""));
+      if (entry == entries.end() || tenancy::SplitStream(entry->first).tenant != tenant) continue;
+    }
+    return {Outcome::Kind::kConflict, "cannot delete the tenant: the configuration file of node " +
+                                          node + " defines " + entry->first +
+                                          "; remove that and reload first"};
+  }
+  return outcome;
+}
+
 Outcome DefinitionService::TryCommit(const Edit& edit, const streams::Catalog& before,
                                      streams::Definitions& after) {
   if (!accounts_.CheckLease().done()) {
@@ -159,38 +158,27 @@ Outcome DefinitionService::TryCommit(const Edit& edit, const streams::Catalog& b
   v1::DefinitionEntry request;
   request.set_entry(std::string(AsText(streams::EncodeDefinitions(after))));
   v1::DefinitionStatus response;
-  Outcome outcome = nodes_ == nullptr ? CommitHere(request)
-                                      : cluster_change::CommitOnLeader(*nodes_, "CommitDefinitions",
-                                                                       request, response);
+  Outcome outcome = cluster_.CallDirectoryLeader(rpc::CommitDefinitions, request, response);
   if (outcome.kind() != Outcome::Kind::kConflict) return outcome;
   return {Outcome::Kind::kUnavailable, outcome.sentence()};
 }
 
 Outcome DefinitionService::SurveyNodes(streams::Editor::Environment& environment, Files& files) {
-  std::vector<Nodes::Errand<v1::DefinitionStatusRequest, v1::DefinitionStatus>> calls;
-  if (nodes_ == nullptr) {
-    calls.push_back({node_.name(), {}});
-    calls.front().outcome = ReadNodeStatus(calls.front().answer);
-  } else {
-    const auto live = nodes_->Up();
-    if (!live) return TooSlow();
-    for (const Nodes::Place& node : *live) calls.push_back({node.name, {}});
-    nodes_->Run("GetDefinitionStatus", calls, cluster_change::kConfirmationTimeout);
-  }
-  for (const auto& call : calls) {
+  const auto replies = cluster_.CallAll(rpc::GetDefinitionStatus, {}, kConfirmationTimeout);
+  for (const auto& call : replies) {
     if (!call.outcome.done()) {
       return {Outcome::Kind::kUnavailable,
               "nothing was changed: cannot check the disk and configuration of node " + call.node +
                   ": " + call.outcome.sentence()};
     }
     FileEntries& entries = files[call.node];
-    for (const auto& entry : call.answer.file_entries()) entries[entry.first] = entry.second;
-    if (call.answer.disk_bytes() == 0 || call.answer.disk_bytes() >= environment.disk_bytes)
+    for (const auto& entry : call.response.file_entries()) entries[entry.first] = entry.second;
+    if (call.response.disk_bytes() == 0 || call.response.disk_bytes() >= environment.disk_bytes)
       continue;
-    environment.disk_bytes = call.answer.disk_bytes();
+    environment.disk_bytes = call.response.disk_bytes();
     environment.disk_node = call.node;
   }
-  return {};
+  return replies.listing;
 }
 
 Outcome DefinitionService::AwaitQueueStarts(streams::Id after_id, streams::Id last_id) {

@@ -12,20 +12,20 @@
 #include <string>
 #include <vector>
 
-#include "broker/admin/api/call_table.h"
+#include "broker/admin/nodes/cluster.h"
 #include "broker/config/tenant_warnings.h"
 #include "broker/streams/definitions/editor.h"
-
-namespace ternmq::admin::v1 {
-class DefinitionEntry;
-class DefinitionStatus;
-}  // namespace ternmq::admin::v1
 
 namespace tern::admin {
 
 class AccountService;
 class NodeCalls;
-class Nodes;
+
+// The key of an entry among the checksums and the problems. Streams, queues and sinks share a
+// namespace, in which no name has a space.
+[[nodiscard]] inline std::string MakeFileEntryKey(std::string_view kind, const std::string& name) {
+  return kind == "tenant" ? "tenant " + name : name;
+}
 
 class DefinitionService {
  public:
@@ -40,13 +40,9 @@ class DefinitionService {
     std::vector<std::string> warnings;
   };
 
-  DefinitionService(NodeCalls& node, AccountService& accounts,
+  // Adds the calls that other nodes make.
+  DefinitionService(NodeCalls& node, Cluster& cluster, AccountService& accounts,
                     std::function<config::NodeCapacity()> read_capacity);
-
-  // Returns `table` with the calls that other nodes make.
-  [[nodiscard]] CallTable WithNodeCalls(CallTable table);
-  // Before Change(). `nodes` is null on a standalone node; `calls` are those for users.
-  void Attach(Nodes* nodes, const CallTable& calls);
 
   void SetFileEntries(FileEntries entries);
   [[nodiscard]] std::shared_ptr<const streams::Catalog> ReadCatalog() const;
@@ -65,6 +61,9 @@ class DefinitionService {
 
   // Returns the file entries of all live nodes, with the same patience as Change().
   Outcome ReadFiles(std::chrono::seconds patience, Files& files);
+  // Fails if the configuration of a live node has the tenant, or a stream, queue, sink or bridge of
+  // it.
+  Outcome CheckTenantIsUnconfigured(const std::string& tenant);
 
  private:
   // kUnavailable: nothing has changed, and a retry may succeed.
@@ -76,10 +75,9 @@ class DefinitionService {
   Outcome CommitHere(const ternmq::admin::v1::DefinitionEntry& request);
 
   NodeCalls& node_;
+  const Cluster& cluster_;
   AccountService& accounts_;
   const std::function<config::NodeCapacity()> read_capacity_;
-  Nodes* nodes_ = nullptr;
-  CallTable user_calls_;
   mutable std::mutex mutex_;  // of the next
   FileEntries file_entries_;
 };

@@ -13,13 +13,14 @@ namespace v1 = ternmq::admin::v1;
 
 // Returns the verb of the warning, or null if no page of the list is affected.
 template <typename Request, typename Response>
-const char* ProbeList(const Call& list, const std::string& filter, ScanClock::time_point deadline,
+const char* ProbeList(const Cluster& cluster, rpc::Method<Request, Response> list,
+                      const std::string& filter, ScanClock::time_point deadline,
                       const auto& is_affected) {
   Request request;
   request.set_filter(filter);
   while (ScanClock::now() < deadline) {
     Response page;
-    if (!list.run(request, page).done()) break;
+    if (!cluster.Call(list, request, page).done()) break;
     if (is_affected(page)) return "has";
     if (page.next().empty()) return nullptr;
     request.set_cursor(page.next());
@@ -44,16 +45,15 @@ std::string ExplainUndersizedStream(const streams::Stream& stream, std::uint64_t
          ", so one tenant can displace the others' messages; lower the quotas or enlarge it";
 }
 
-std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
+std::vector<std::string> FindDefinitionWarnings(const Cluster& cluster,
                                                 const streams::Definitions& before,
                                                 const streams::Definitions& after,
                                                 std::uint64_t stored_quota_sum) {
   const auto deadline = ScanClock::now() + kPatience;
   const auto probe_subscriptions = [&](const std::string& filter, const auto& is_affected) {
-    return ProbeList<v1::ListSubscriptionsRequest, v1::ListSubscriptionsResponse>(
-        *calls.FindMethod("ListSubscriptions"), filter, deadline, [&](const auto& page) {
-          return std::any_of(page.subscriptions().begin(), page.subscriptions().end(), is_affected);
-        });
+    return ProbeList(cluster, rpc::ListSubscriptions, filter, deadline, [&](const auto& page) {
+      return std::any_of(page.subscriptions().begin(), page.subscriptions().end(), is_affected);
+    });
   };
   std::vector<std::string> warnings;
   const auto warn = [&](const std::string& subject, const char* verb, const char* rest) {
@@ -65,9 +65,8 @@ std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
     warn(subject, probe_subscriptions(prefix + '#', [](const auto&) { return true; }),
          " subscriptions; they are kept, but clients can no longer publish there");
     warn(subject,
-         ProbeList<v1::ListRetainedRequest, v1::ListRetainedResponse>(
-             *calls.FindMethod("ListRetained"), prefix + '#', deadline,
-             [](const auto& page) { return !page.topics().empty(); }),
+         ProbeList(cluster, rpc::ListRetained, prefix + '#', deadline,
+                   [](const auto& page) { return !page.topics().empty(); }),
          " retained messages; they are kept, but clients can no longer read or replace them");
   }
   for (const auto& [id, queue] : after.queues) {

@@ -6,14 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "broker/admin/api/call_table.h"
+#include "broker/admin/nodes/cluster.h"
 #include "broker/streams/catalog.h"
 
 namespace tern::admin {
 
-// `calls` has the cluster-wide lists. Blocks; what it cannot rule out in a few seconds is a warning
-// too.
-[[nodiscard]] std::vector<std::string> FindDefinitionWarnings(const CallTable& calls,
+// Blocks; what it cannot rule out in a few seconds is a warning too.
+[[nodiscard]] std::vector<std::string> FindDefinitionWarnings(const Cluster& cluster,
                                                               const streams::Definitions& before,
                                                               const streams::Definitions& after,
                                                               std::uint64_t stored_quota_sum);

@@ -111,45 +111,31 @@ Outcome PurgePartitions(NodeCalls& node, bool is_queue, const v1::StreamName& re
   return {};
 }
 
-template <typename Response>
-void AddDeadLetterCall(NodeCalls& node, CallTable& table, const char* method, auto* handle) {
-  table.Add<v1::DeadLetterSelection, Response>(
-      method, [&node, handle](const v1::DeadLetterSelection& request, Response& response) {
-        const auto catalog = GetCatalog(node);
-        const streams::Queue* const queue = FindWorkQueue(*catalog, request.name());
-        if (queue == nullptr) return ReportUnknownName("queue", request.name());
-        return handle(node, catalog, *queue, request, response);
-      });
+auto OnDeadLetters(NodeCalls& node, auto* handle) {
+  return [&node, handle](const v1::DeadLetterSelection& request, auto& response) {
+    const auto catalog = GetCatalog(node);
+    const streams::Queue* const queue = FindWorkQueue(*catalog, request.name());
+    if (queue == nullptr) return ReportUnknownName("queue", request.name());
+    return handle(node, catalog, *queue, request, response);
+  };
 }
 
 }  // namespace
 
-void AddStreamCalls(NodeCalls& node, CallTable& table) {
-  using std::bind_front;
-  const auto here = std::ref(node);
-  table.Describe(*v1::StreamName::descriptor()->file());
-  table.Add<v1::ListStreamsRequest, v1::ListStreamsResponse>("ListStreams",
-                                                             bind_front(&ListStreams, here));
-  table.Add<v1::ListStreamsRequest, v1::ListQueuesResponse>("ListQueues",
-                                                            bind_front(&ListWorkQueues, here));
-  table.Add<v1::StreamName, v1::StreamInfo>("GetStream", bind_front(&GetStream, here));
-  table.Add<v1::StreamName, v1::QueueInfo>("GetQueue", bind_front(&GetWorkQueue, here));
-  table.Add<v1::StreamName, v1::PurgeResponse>(
-      "PurgeStream", bind_front(&PurgePartitions, here, /*is_queue=*/false));
-  table.Add<v1::StreamName, v1::PurgeResponse>(
-      "PurgeQueue", bind_front(&PurgePartitions, here, /*is_queue=*/true));
-  AddDeadLetterCall<v1::RetryQueueResponse>(node, table, "RetryQueue", &RetryDeadLetters);
-  AddDeadLetterCall<v1::DiscardResponse>(node, table, "DiscardQueueDeadLetters",
-                                         &DiscardDeadLetters);
-  table.Add<v1::ReadStreamRequest, v1::ReadStreamResponse>("ReadStream",
-                                                           bind_front(&ReadStream, here));
-  for (Call& call : table.calls()) {
-    if (call.method->name() != "ReadStream") continue;
-    // Only the first page, because a reader that follows asks several times a second.
-    call.is_audited = [](const google::protobuf::Message& request) {
-      return static_cast<const v1::ReadStreamRequest&>(request).cursor().empty();
-    };
-  }
+void AddStreamCalls(NodeCalls& node, Cluster& cluster) {
+  cluster.Add(rpc::ListStreams, node.Bind(ListStreams));
+  cluster.Add(rpc::ListQueues, node.Bind(ListWorkQueues));
+  cluster.Add(rpc::GetStream, node.Bind(GetStream));
+  cluster.Add(rpc::GetQueue, node.Bind(GetWorkQueue));
+  cluster.Add(rpc::PurgeStream, std::bind_front(node.Bind(PurgePartitions), /*is_queue=*/false));
+  cluster.Add(rpc::PurgeQueue, std::bind_front(node.Bind(PurgePartitions), /*is_queue=*/true));
+  cluster.Add(rpc::RetryQueue, OnDeadLetters(node, &RetryDeadLetters));
+  cluster.Add(rpc::DiscardQueueDeadLetters, OnDeadLetters(node, &DiscardDeadLetters));
+  // Only the first page, because a reader that follows asks several times a second.
+  cluster.Add(rpc::ReadStream, node.Bind(ReadStream)).is_audited =
+      [](const google::protobuf::Message& request) {
+        return static_cast<const v1::ReadStreamRequest&>(request).cursor().empty();
+      };
 }
 
 }  // namespace tern::admin

@@ -1,7 +1,6 @@
 // The calls that inspect, read, purge and retry. Each reaches the shards' leaders from any node.
 #pragma once
 
-#include "broker/admin/api/call_table.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/tenancy/names.h"
 #include "ternmq/admin/v1/streams.pb.h"
@@ -13,7 +12,6 @@ namespace tern::admin {
   return tenant.empty() || tenancy::SplitStream(name).tenant == tenant;
 }
 
-// Describes all of streams.proto, but leaves out the handlers that change definitions.
-void AddStreamCalls(NodeCalls& node, CallTable& table);
+void AddStreamCalls(NodeCalls& node, Cluster& cluster);
 
 }  // namespace tern::admin

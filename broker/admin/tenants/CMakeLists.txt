@@ -1,10 +1,7 @@
 tern_library(tern_admin_tenants
   SOURCES
     prefix_check.cc
-    session_purge.cc
     tenant_calls.cc
-    tenant_creator.cc
-    tenant_deleter.cc
     tenant_service.cc
     tenant_usage.cc
   DEPS tern_base tern_accounts tern_auth tern_config tern_mqtt tern_session tern_tenancy tern_admin tern_admin_accounts

@@ -6,7 +6,6 @@
 
 #include "broker/admin/calls/retained.h"
 #include "broker/admin/explain/client_inspection.h"
-#include "broker/admin/nodes/nodes.h"
 #include "broker/admin/tenants/shard_scan.h"
 #include "broker/auth/access_decision.h"
 #include "broker/mqtt/topic.h"
@@ -128,17 +127,10 @@ Outcome CheckPrefixOfSessions(const TenantService& service, RecordPlace& place) 
 }
 
 Outcome CheckPrefixOnAllNodes(const TenantService& service) {
-  if (service.nodes() == nullptr) return CheckPrefixOfClients(service);
-  const auto live = service.nodes()->Up();
-  if (!live) return TooSlow();
-  std::vector<Nodes::Errand<v1::TenantScan, v1::TenantScan>> calls;
-  for (const Nodes::Place& node : *live) calls.push_back({node.name, {}});
-  service.nodes()->Run("CheckPrefixOfClients", calls);
-  for (const auto& call : calls) {
-    if (call.outcome.done()) continue;
-    return {call.outcome.kind(), "node " + call.node + ": " + call.outcome.sentence()};
-  }
-  return {};
+  const auto replies = service.cluster().CallAll(rpc::CheckPrefixOfClients, {});
+  const auto* const failed = replies.FindFailure();
+  if (failed == nullptr || replies.size() == 1) return replies.RequireAny();
+  return {failed->outcome.kind(), "node " + failed->node + ": " + failed->outcome.sentence()};
 }
 
 Outcome CheckPrefixOfRetained(NodeCalls& node) {
@@ -164,23 +156,21 @@ Outcome CheckPrefixIsFree(const TenantService& service) {
   if (Outcome outcome = CheckPrefixOnAllNodes(service); !outcome.done()) return outcome;
   v1::TenantScan scan;
   do {
-    Outcome outcome = service.ContinueScan("CheckPrefixOfSessions", scan);
+    Outcome outcome = service.ContinueScan(rpc::CheckPrefixOfSessions, scan);
     if (!outcome.done()) return outcome;
   } while (!scan.cursor().empty());
   return CheckPrefixOfRetained(service.node());
 }
 
-void AddPrefixCheckSteps(const TenantService& service, CallTable& table) {
-  table.Add<v1::TenantScan, v1::TenantScan>("CheckPrefixOfClients", [&service](const auto&, auto&) {
-    return CheckPrefixOfClients(service);
+void AddPrefixCheckSteps(const TenantService& service, Cluster& cluster) {
+  cluster.Add(rpc::CheckPrefixOfClients,
+              [&service](const auto&, auto&) { return CheckPrefixOfClients(service); });
+  cluster.Add(rpc::CheckPrefixOfSessions, [&service](const auto& request, auto& scan) {
+    scan = request;
+    return AdvanceShardScan(service.node(), scan, [&](RecordPlace& place) {
+      return CheckPrefixOfSessions(service, place);
+    });
   });
-  table.Add<v1::TenantScan, v1::TenantScan>(
-      "CheckPrefixOfSessions", [&service](const auto& request, auto& scan) {
-        scan = request;
-        return AdvanceShardScan(service.node(), scan, [&](RecordPlace& place) {
-          return CheckPrefixOfSessions(service, place);
-        });
-      });
 }
 
 }  // namespace tern::admin

@@ -11,6 +11,6 @@ namespace tern::admin {
 Outcome CheckPrefixIsFree(const TenantService& service);
 
 // Adds the calls that it makes to each node.
-void AddPrefixCheckSteps(const TenantService& service, CallTable& table);
+void AddPrefixCheckSteps(const TenantService& service, Cluster& cluster);
 
 }  // namespace tern::admin

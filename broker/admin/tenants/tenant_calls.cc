@@ -6,8 +6,8 @@
 
 #include "broker/accounts/validation.h"
 #include "broker/admin/accounts/table_page.h"
-#include "broker/admin/streams/definition_files.h"
 #include "broker/admin/streams/definition_service.h"
+#include "broker/admin/tenants/tenant_usage.h"
 #include "broker/tenancy/names.h"
 #include "ternmq/admin/v1/tenants.pb.h"
 
@@ -60,9 +60,12 @@ Outcome ReadTenantPage(const TenantService& service, const v1::ListTenantsReques
   };
   page.set_first_tenant_warning(service.ExplainFirstTenantLockout());
   return ReadTablePage(service.GetAccounts()->tenants, request, *page.mutable_next(), get_name,
-                       [&page](const tenancy::Tenant& tenant, std::string_view) {
-                         WriteTenant(tenant, *page.add_tenants());
-                         return page.tenants().rbegin()->ByteSizeLong();
+                       [&](const tenancy::Tenant& tenant, std::string_view) {
+                         v1::Tenant& row = *page.add_tenants();
+                         WriteTenant(tenant, row);
+                         const std::size_t bytes = row.ByteSizeLong();
+                         WriteTenantUsage(service.node(), row);
+                         return bytes;
                        });
 }
 
@@ -83,11 +86,27 @@ Outcome CheckStreamsFit(TenantService& service, const v1::ChangeTenantRequest& r
   return why.empty() ? Outcome() : Outcome(Outcome::Kind::kConflict, why);
 }
 
-Outcome BeginTenantDeletion(TenantService& service, const std::string& name,
+Outcome CreateTenant(TenantService& service, const v1::ChangeTenantRequest& request,
+                     v1::TenantRevision& response) {
+  return ChangeTenants(
+      service, {ReadTenantEdit(request, accounts::Mode::kCreate, service.GetDefaults())}, response);
+}
+
+Outcome UpdateTenant(TenantService& service, const v1::ChangeTenantRequest& request,
+                     v1::TenantRevision& response) {
+  v1::Tenant tenant;
+  Outcome outcome = ReadTenant(service, request.name(), tenant);
+  if (outcome.done()) outcome = CheckStreamsFit(service, request);
+  if (!outcome.done()) return outcome;
+  return ChangeTenants(service, {ReadTenantEdit(request, accounts::Mode::kUpdate, {})}, response);
+}
+
+Outcome BeginTenantDeletion(TenantService& service, const v1::DeleteTenantRequest& request,
                             v1::TenantRevision& response) {
+  const std::string& name = request.name();
   v1::Tenant tenant;
   Outcome outcome = ReadTenant(service, name, tenant);
-  if (outcome.done()) outcome = CheckTenantIsUnconfigured(service.definitions(), name);
+  if (outcome.done()) outcome = service.definitions().CheckTenantIsUnconfigured(name);
   if (!outcome.done()) return outcome;
   // No file has it any more, even if that is not committed yet.
   const accounts::TenantEdit edit{
@@ -115,38 +134,26 @@ Outcome ImportTenants(TenantService& service, const v1::ImportTenantsRequest& re
 
 }  // namespace
 
-void AddTenantCalls(TenantService& service, CallTable& table) {
-  table.Describe(*v1::Tenant::descriptor()->file());
-  table.Add<v1::ListTenantsRequest, v1::ListTenantsResponse>(
-      "ListTenants", [&service](const auto& request, auto& page) {
-        return ReadTenantPage(service, request, page);
-      });
-  table.Add<v1::TenantName, v1::Tenant>("GetTenant", [&service](const auto& request, auto& tenant) {
-    return ReadTenant(service, request.name(), tenant);
+void AddTenantCalls(TenantService& service, Cluster& cluster) {
+  cluster.Add(rpc::ListTenants, std::bind_front(ReadTenantPage, std::cref(service)));
+  cluster.Add(rpc::GetTenant, [&service](const auto& request, auto& tenant) {
+    Outcome outcome = ReadTenant(service, request.name(), tenant);
+    WriteTenantUsage(service.node(), tenant);
+    return outcome;
   });
-  table.Add<v1::ChangeTenantRequest, v1::TenantRevision>(
-      "CreateTenant", [&service](const auto& request, auto& response) {
-        return ChangeTenants(
-            service, {ReadTenantEdit(request, accounts::Mode::kCreate, service.GetDefaults())},
-            response);
-      });
-  table.Add<v1::ChangeTenantRequest, v1::TenantRevision>(
-      "UpdateTenant", [&service](const auto& request, auto& response) {
-        v1::Tenant tenant;
-        Outcome outcome = ReadTenant(service, request.name(), tenant);
-        if (outcome.done()) outcome = CheckStreamsFit(service, request);
-        if (!outcome.done()) return outcome;
-        return ChangeTenants(service, {ReadTenantEdit(request, accounts::Mode::kUpdate, {})},
-                             response);
-      });
-  table.Add<v1::DeleteTenantRequest, v1::TenantRevision>(
-      "DeleteTenant", [&service](const auto& request, auto& response) {
-        return BeginTenantDeletion(service, request.name(), response);
-      });
-  table.Add<v1::ImportTenantsRequest, v1::TenantRevision>(
-      "ImportTenants", [&service](const auto& request, auto& response) {
-        return ImportTenants(service, request, response);
-      });
+  cluster.Add(rpc::GetTenantMetrics, [&service](const auto& request, auto& response) {
+    WriteTenantMetrics(service.node(), request.tenant(), *response.mutable_text());
+    return Outcome();
+  });
+  const auto add_change = [&](auto method, auto* change) {
+    cluster.Add(method, nullptr, [&service, change](Cluster&, const auto& request, auto& response) {
+      return change(service, request, response);
+    });
+  };
+  add_change(rpc::CreateTenant, CreateTenant);
+  add_change(rpc::UpdateTenant, UpdateTenant);
+  add_change(rpc::DeleteTenant, BeginTenantDeletion);
+  add_change(rpc::ImportTenants, ImportTenants);
 }
 
 }  // namespace tern::admin

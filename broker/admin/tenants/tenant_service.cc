@@ -1,17 +1,17 @@
 #include "broker/admin/tenants/tenant_service.h"
 
+#include <thread>
 #include <utility>
 
 #include "broker/accounts/encoding.h"
 #include "broker/admin/accounts/account_calls.h"
 #include "broker/admin/accounts/account_service.h"
-#include "broker/admin/accounts/cluster_change.h"
 #include "broker/admin/accounts/messages.h"
-#include "broker/admin/nodes/shard_range.h"
+#include "broker/admin/calls/ask.h"
+#include "broker/admin/calls/shard_range.h"
 #include "broker/admin/streams/definition_service.h"
 #include "broker/admin/streams/definition_warnings.h"
 #include "broker/admin/tenants/prefix_check.h"
-#include "broker/admin/tenants/session_purge.h"
 #include "storage/base/fields.h"
 #include "storage/base/log.h"
 #include "ternmq/admin/v1/tenants.pb.h"
@@ -23,19 +23,15 @@ namespace v1 = ternmq::admin::v1;
 
 }  // namespace
 
-CallTable TenantService::WithNodeCalls(CallTable table) {
-  table.DescribeInternal(*v1::TenantScan::descriptor()->file(), "NodeTenants");
-  table.Add<v1::TenantEntry, v1::TenantRevision>(
-      "CommitTenants",
-      [this](const auto& request, auto& response) { return CommitHere(request, response); });
-  AddPrefixCheckSteps(*this, table);
-  AddSessionPurgeStep(*this, table);
-  return table;
-}
-
-void TenantService::Attach(Nodes* nodes, const CallTable& calls) {
-  nodes_ = nodes;
-  calls_ = WithNodeCalls(calls);
+TenantService::TenantService(NodeCalls& node, Cluster& cluster, AccountService& accounts,
+                             DefinitionService& definitions, const config::Settings& settings)
+    : node_(node),
+      cluster_(cluster),
+      accounts_(accounts),
+      definitions_(definitions),
+      settings_(settings) {
+  cluster.Add(rpc::CommitTenants, std::bind_front(&TenantService::CommitHere, this));
+  AddPrefixCheckSteps(*this, cluster);
 }
 
 void TenantService::SetDefaults(const tenancy::Quotas& defaults) {
@@ -58,13 +54,11 @@ Outcome TenantService::Change(std::vector<accounts::Edit> edits, std::uint64_t* 
   v1::TenantEntry request;
   request.set_entry(std::string(AsText(accounts::EncodeChange(change))));
   v1::TenantRevision response;
-  Outcome outcome = nodes_ == nullptr ? CommitHere(request, response)
-                                      : cluster_change::CommitOnLeader(*nodes_, "CommitTenants",
-                                                                       request, response);
+  Outcome outcome = cluster_.CallDirectoryLeader(rpc::CommitTenants, request, response);
   if (!outcome.done()) return outcome;
   if (!lockout.empty()) log::Warn(lockout);
   if (revision != nullptr) *revision = response.revision();
-  return AwaitEnforced(response.revision());
+  return AwaitAccounts(cluster_, response.revision());
 }
 
 Outcome TenantService::ChangeAndWarn(std::vector<accounts::Edit> edits,
@@ -109,22 +103,13 @@ std::string TenantService::ExplainFirstTenantLockout() const {
   return GetAccounts()->reserves_tenant_prefix ? "" : config::ExplainFirstTenantLockout(settings_);
 }
 
-Outcome TenantService::AwaitEnforced(std::uint64_t revision) const {
-  return nodes_ == nullptr ? AwaitEnforcedHere(accounts_, revision)
-                           : AwaitEnforcedEverywhere(accounts_, *nodes_, revision);
-}
-
-Outcome TenantService::ContinueScan(const char* method, v1::TenantScan& scan) const {
+Outcome TenantService::ContinueScan(ScanStep method, v1::TenantScan& scan) const {
   const v1::TenantScan request = scan;
-  const auto run = [&] {
-    if (nodes_ == nullptr) return calls_.FindMethod(method)->run(request, scan);
+  for (const auto end = ScanClock::now() + Cluster::kLeaderTimeout;;
+       std::this_thread::sleep_for(Cluster::kRetryPause)) {
     ShardRange range;
-    Outcome outcome = FindShardRange(*nodes_, request.cursor(), range);
-    return outcome.done() ? nodes_->RunOn(range.leader, method, request, scan) : outcome;
-  };
-  for (const auto end = ScanClock::now() + cluster_change::kLeaderTimeout;;
-       std::this_thread::sleep_for(cluster_change::kRetryPause)) {
-    Outcome outcome = run();
+    Outcome outcome = FindShardRange(cluster_, request.cursor(), range);
+    if (outcome.done()) outcome = cluster_.CallNode(range.leader, method, request, scan);
     if (outcome.kind() != Outcome::Kind::kUnavailable || ScanClock::now() > end) return outcome;
   }
 }

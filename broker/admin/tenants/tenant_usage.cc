@@ -14,43 +14,6 @@ namespace {
 namespace v1 = ternmq::admin::v1;
 namespace figure = tenancy::figure;
 
-void WriteTenantUsage(NodeCalls& node, v1::Tenant& tenant) {
-  v1::TenantUsage& out = *tenant.mutable_usage();
-  const auto accounts = node.GetAccounts();
-  const tenancy::Tenant* const row = accounts->tenants.Find(tenant.name());
-  if (row == nullptr) return;
-  const QuotaState state(node.store().shared().ledger, *row);
-  const tenancy::Usage& usage = state.usage;
-  for (std::size_t quota = 0; quota < state.is_reached.size(); ++quota) {
-    if (state.is_reached[quota]) out.add_reached(std::string(tenancy::kQuotaKeys[quota]));
-  }
-  for (std::size_t kind = 0; kind < tenancy::kStoredKinds.size(); ++kind) {
-    const auto* const field =
-        v1::TenantStorage::descriptor()->FindFieldByName(std::string(tenancy::kStoredKinds[kind]));
-    v1::TenantStorage::GetReflection()->SetUInt64(out.mutable_stored_by_kind(), field,
-                                                  usage.stored_by_kind[kind]);
-  }
-  out.set_connections(usage.connections);
-  out.set_sessions(usage.sessions);
-  out.set_subscriptions(usage.subscriptions);
-  out.set_stored_bytes(usage.stored_bytes);
-  out.set_publish_rate(usage.totals[figure::kPerSecond]);
-  out.set_publish_bytes_rate(usage.totals[figure::kPerSecond + 1]);
-  out.set_messages_received(usage.totals[figure::kReceived]);
-  out.set_bytes_received(usage.totals[figure::kReceived + 1]);
-  out.set_messages_sent(usage.totals[figure::kSent]);
-  out.set_bytes_sent(usage.totals[figure::kSent + 1]);
-  out.set_messages_dropped(usage.totals[figure::kDropped]);
-  const std::uint64_t* const rejected = &usage.totals[figure::kRejected];
-  v1::TenantRejections& rejections = *out.mutable_rejections();
-  rejections.set_max_connections(rejected[tenancy::kConnections]);
-  rejections.set_max_sessions(rejected[tenancy::kSessions]);
-  rejections.set_max_subscriptions(rejected[tenancy::kSubscriptions]);
-  rejections.set_publish_rate(rejected[tenancy::kMessageRate]);
-  rejections.set_publish_bytes_rate(rejected[tenancy::kByteRate]);
-  rejections.set_max_stored_bytes(rejected[tenancy::kStoredBytes]);
-}
-
 // Builds the Prometheus text. Names of tenants and streams need no escaping.
 class TenantExposition {
  public:
@@ -113,6 +76,45 @@ class TenantExposition {
   std::map<std::string_view, std::string> families_;
 };
 
+}  // namespace
+
+void WriteTenantUsage(NodeCalls& node, v1::Tenant& tenant) {
+  v1::TenantUsage& out = *tenant.mutable_usage();
+  const auto accounts = node.GetAccounts();
+  const tenancy::Tenant* const row = accounts->tenants.Find(tenant.name());
+  if (row == nullptr) return;
+  const QuotaState state(node.store().shared().ledger, *row);
+  const tenancy::Usage& usage = state.usage;
+  for (std::size_t quota = 0; quota < state.is_reached.size(); ++quota) {
+    if (state.is_reached[quota]) out.add_reached(std::string(tenancy::kQuotaKeys[quota]));
+  }
+  for (std::size_t kind = 0; kind < tenancy::kStoredKinds.size(); ++kind) {
+    const auto* const field =
+        v1::TenantStorage::descriptor()->FindFieldByName(std::string(tenancy::kStoredKinds[kind]));
+    v1::TenantStorage::GetReflection()->SetUInt64(out.mutable_stored_by_kind(), field,
+                                                  usage.stored_by_kind[kind]);
+  }
+  out.set_connections(usage.connections);
+  out.set_sessions(usage.sessions);
+  out.set_subscriptions(usage.subscriptions);
+  out.set_stored_bytes(usage.stored_bytes);
+  out.set_publish_rate(usage.totals[figure::kPerSecond]);
+  out.set_publish_bytes_rate(usage.totals[figure::kPerSecond + 1]);
+  out.set_messages_received(usage.totals[figure::kReceived]);
+  out.set_bytes_received(usage.totals[figure::kReceived + 1]);
+  out.set_messages_sent(usage.totals[figure::kSent]);
+  out.set_bytes_sent(usage.totals[figure::kSent + 1]);
+  out.set_messages_dropped(usage.totals[figure::kDropped]);
+  const std::uint64_t* const rejected = &usage.totals[figure::kRejected];
+  v1::TenantRejections& rejections = *out.mutable_rejections();
+  rejections.set_max_connections(rejected[tenancy::kConnections]);
+  rejections.set_max_sessions(rejected[tenancy::kSessions]);
+  rejections.set_max_subscriptions(rejected[tenancy::kSubscriptions]);
+  rejections.set_publish_rate(rejected[tenancy::kMessageRate]);
+  rejections.set_publish_bytes_rate(rejected[tenancy::kByteRate]);
+  rejections.set_max_stored_bytes(rejected[tenancy::kStoredBytes]);
+}
+
 void WriteTenantMetrics(NodeCalls& node, const std::string& only, std::string& text) {
   tenancy::Ledger& ledger = node.store().shared().ledger;
   TenantExposition exposition;
@@ -129,30 +131,6 @@ void WriteTenantMetrics(NodeCalls& node, const std::string& only, std::string& t
     if (queue.stream != id) exposition.AddStream(queue.name, id, only);
   }
   exposition.AppendTo(text);
-}
-
-}  // namespace
-
-void AddTenantUsageCalls(NodeCalls& node, CallTable& table) {
-  table.Add<v1::TenantName, v1::Tenant>(
-      "GetTenant",
-      [&node, get = table.FindMethod("GetTenant")->run](const auto& request, auto& response) {
-        Outcome outcome = get(request, response);
-        WriteTenantUsage(node, response);
-        return outcome;
-      });
-  table.Add<v1::ListTenantsRequest, v1::ListTenantsResponse>(
-      "ListTenants",
-      [&node, list = table.FindMethod("ListTenants")->run](const auto& request, auto& response) {
-        Outcome outcome = list(request, response);
-        for (v1::Tenant& tenant : *response.mutable_tenants()) WriteTenantUsage(node, tenant);
-        return outcome;
-      });
-  table.Add<v1::TenantMetricsRequest, v1::PrometheusText>(
-      "GetTenantMetrics", [&node](const auto& request, auto& response) {
-        WriteTenantMetrics(node, request.tenant(), *response.mutable_text());
-        return Outcome();
-      });
 }
 
 }  // namespace tern::admin

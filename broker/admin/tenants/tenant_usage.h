@@ -1,12 +1,12 @@
 // What tenants use, in the admin API. Every node answers for the whole cluster from its own Ledger.
 #pragma once
 
-#include "broker/admin/api/call_table.h"
 #include "broker/admin/calls/node_calls.h"
 
 namespace tern::admin {
 
-// Adds GetTenantMetrics, and the usage to GetTenant and ListTenants, which `table` must have.
-void AddTenantUsageCalls(NodeCalls& node, CallTable& table);
+void WriteTenantUsage(NodeCalls& node, ternmq::admin::v1::Tenant& tenant);
+// Appends Prometheus text. `only` is empty, or the tenant to show.
+void WriteTenantMetrics(NodeCalls& node, const std::string& only, std::string& text);
 
 }  // namespace tern::admin

@@ -1,4 +1,4 @@
-#include "broker/admin/tenants/session_purge.h"
+#include "broker/reconcile/session_purge.h"
 
 #include <algorithm>
 #include <string>
@@ -104,14 +104,12 @@ Outcome PurgeSomeSessions(const TenantService& service, v1::TenantScan& scan, Re
 
 }  // namespace
 
-void AddSessionPurgeStep(const TenantService& service, CallTable& table) {
-  table.Add<v1::TenantScan, v1::TenantScan>(
-      "PurgeTenantSessions", [&service](const auto& request, auto& scan) {
-        scan = request;
-        return AdvanceShardScan(service.node(), scan, [&](RecordPlace& place) {
-          return PurgeSomeSessions(service, scan, place);
-        });
-      });
+Outcome PurgeTenantSessions(const TenantService& service, const v1::TenantScan& request,
+                            v1::TenantScan& scan) {
+  scan = request;
+  return AdvanceShardScan(service.node(), scan, [&](RecordPlace& place) {
+    return PurgeSomeSessions(service, scan, place);
+  });
 }
 
 }  // namespace tern::admin

@@ -16,7 +16,8 @@ namespace tern::admin {
 
 class TenantDeleter {
  public:
-  explicit TenantDeleter(TenantService& service) : service_(service) {}
+  // Adds the call with which the leader deletes sessions on this node.
+  TenantDeleter(TenantService& service, Cluster& cluster);
 
   // About once a second.
   void Poll();

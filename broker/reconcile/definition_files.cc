@@ -1,4 +1,4 @@
-#include "broker/admin/streams/definition_files.h"
+#include "broker/reconcile/definition_files.h"
 
 #include <algorithm>
 #include <iterator>
@@ -17,12 +17,6 @@
 
 namespace tern::admin {
 namespace {
-
-// The key of an entry among the checksums and the problems. Streams, queues and sinks share a
-// namespace, in which no name has a space.
-std::string MakeFileEntryKey(std::string_view kind, const std::string& name) {
-  return kind == "tenant" ? "tenant " + name : name;
-}
 
 // Without an entry, the edit releases the tenant from the file.
 accounts::TenantEdit MakeFileTenantEdit(const std::map<std::string, tenancy::Quotas>& entries,
@@ -77,22 +71,6 @@ void RecordChangeOutcome(const Outcome& outcome, std::span<config::UnappliedEntr
 }
 
 }  // namespace
-
-Outcome CheckTenantIsUnconfigured(DefinitionService& service, const std::string& tenant) {
-  DefinitionService::Files files;
-  Outcome outcome = service.ReadFiles(std::chrono::seconds(5), files);
-  for (const auto& [node, entries] : files) {
-    auto entry = entries.find(MakeFileEntryKey("tenant", tenant));
-    if (entry == entries.end()) {
-      entry = entries.lower_bound(tenancy::QualifyStream(tenant, ""));
-      if (entry == entries.end() || tenancy::SplitStream(entry->first).tenant != tenant) continue;
-    }
-    return {Outcome::Kind::kConflict, "cannot delete the tenant: the configuration file of node " +
-                                          node + " defines " + entry->first +
-                                          "; remove that and reload first"};
-  }
-  return outcome;
-}
 
 void FileDefinitions::Start() {
   Synchronize(entries_, std::chrono::seconds(10));

@@ -26,10 +26,6 @@
 
 namespace tern::admin {
 
-// Fails if the configuration of a live node has the tenant, or a stream, queue, sink or bridge of
-// it.
-Outcome CheckTenantIsUnconfigured(DefinitionService& service, const std::string& tenant);
-
 class FileDefinitions {
  public:
   using TenantChange = std::function<Outcome(std::vector<accounts::Edit>)>;

@@ -1,12 +1,14 @@
-#include "broker/admin/tenants/tenant_deleter.h"
+#include "broker/reconcile/tenant_deleter.h"
 
 #include <algorithm>
 #include <system_error>
 #include <utility>
 
 #include "broker/accounts/validation.h"
+#include "broker/admin/accounts/account_calls.h"
 #include "broker/admin/calls/retained.h"
 #include "broker/admin/streams/definition_service.h"
+#include "broker/reconcile/session_purge.h"
 #include "broker/tenancy/names.h"
 #include "storage/base/log.h"
 #include "ternmq/admin/v1/tenants.pb.h"
@@ -25,7 +27,7 @@ class TenantRemoval {
       : service_(service), tenant_(tenant), is_stopping_(is_stopping) {}
 
   Outcome Run() {
-    Outcome outcome = service_.AwaitEnforced(service_.GetAccounts()->revision);
+    Outcome outcome = AwaitAccounts(service_.cluster(), service_.GetAccounts()->revision);
     // A second pass finds what requests in flight have stored behind the first.
     for (int pass = 0; outcome.done() && (pass < 2 || found_ > 0); ++pass) {
       found_ = 0;
@@ -59,7 +61,7 @@ class TenantRemoval {
     Outcome outcome;
     do {
       outcome = CheckInCharge();
-      if (outcome.done()) outcome = service_.ContinueScan("PurgeTenantSessions", scan);
+      if (outcome.done()) outcome = service_.ContinueScan(rpc::PurgeTenantSessions, scan);
     } while (outcome.done() && !scan.cursor().empty());
     found_ += scan.found();
     return outcome;
@@ -72,7 +74,7 @@ class TenantRemoval {
     Outcome outcome;
     do {
       v1::ListRetainedResponse page;
-      outcome = service_.calls().FindMethod("ListRetained")->run(request, page);
+      outcome = service_.cluster().Call(rpc::ListRetained, request, page);
       std::vector<mqtt::MessageView> deletions;
       for (const v1::RetainedTopic& row : page.topics()) {
         mqtt::MessageView& deletion = deletions.emplace_back();
@@ -111,6 +113,10 @@ class TenantRemoval {
 };
 
 }  // namespace
+
+TenantDeleter::TenantDeleter(TenantService& service, Cluster& cluster) : service_(service) {
+  cluster.Add(rpc::PurgeTenantSessions, std::bind_front(PurgeTenantSessions, std::cref(service)));
+}
 
 void TenantDeleter::Poll() {
   const auto all = service_.GetAccounts();

@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "broker/admin/api/outcome.h"
-#include "broker/admin/nodes/nodes.h"
+#include "broker/admin/nodes/cluster.h"
 #include "broker/store/protocol/shard_map.h"
 
 namespace tern::admin {
@@ -27,7 +27,7 @@ struct ShardRange {
 [[nodiscard]] std::uint32_t GetShardOfCursor(std::string_view cursor);
 
 // Finds the range that begins at the cursor. Fails if its shard has no leader.
-Outcome FindShardRange(Nodes& nodes, std::string_view cursor, ShardRange& range);
+Outcome FindShardRange(const Cluster& cluster, std::string_view cursor, ShardRange& range);
 
 // Removes the rows after the range from a page of its leader. If the page reached the end of the
 // range, `next` becomes `cursor_of_end`.

@@ -1,7 +1,5 @@
-// One trace on all nodes: each writes its own, and reading merges them by time.
-//
-// Who asks keeps everything that names a trace and a place in it: `trace_id` says which trace it is
-// on each node, `cursor` how far each was read. So any node can be asked to go on.
+#include "broker/admin/calls/cluster_traces.h"
+
 #include <google/protobuf/util/time_util.h>
 
 #include <algorithm>
@@ -9,11 +7,9 @@
 #include <numeric>
 #include <utility>
 
-#include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/page.h"
-#include "broker/admin/calls/trace_reading.h"
-#include "broker/admin/nodes/cluster_calls.h"
 #include "storage/base/fields.h"
+#include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {
 namespace {
@@ -55,48 +51,6 @@ TraceName ParseName(const std::string& text) {
   return reader.ok() ? name : TraceName();
 }
 
-// ---- Start and stop ---------------------------------------------------------------------------
-
-Outcome Start(Nodes& nodes, const v1::StartTraceRequest& request, v1::Trace& answer) {
-  const auto places = nodes.Up();
-  if (!places) return TooSlow();
-  std::vector<Nodes::Errand<v1::StartTraceRequest, v1::Trace>> errands;
-  for (const Nodes::Place& place : *places) errands.push_back({place.name, request});
-  nodes.Run("StartTrace", errands);
-  TraceName name;
-  Outcome refused = TooSlow();
-  for (auto& errand : errands) {
-    if (errand.outcome.done()) {
-      name.traces.emplace_back(errand.node, errand.answer.trace_id());
-      name.events_max = errand.answer.events_max();
-      answer.MergeFrom(errand.answer);
-    } else {
-      AddMissing(errand.node, errand.outcome, answer);
-      refused = errand.outcome;
-    }
-  }
-  if (name.traces.empty()) return refused;
-  answer.set_trace_id(TextOf(name));
-  return {};
-}
-
-Outcome Stop(Nodes& nodes, const v1::StopTraceRequest& request) {
-  const std::string& trace_id = request.trace_id();
-  std::vector<Nodes::Errand<v1::StopTraceRequest, v1::StopTraceResponse>> errands;
-  for (const auto& [node, id] : ParseName(trace_id).traces) {
-    errands.push_back({node, request});
-    errands.back().request.set_trace_id(id);
-  }
-  nodes.Run("StopTrace", errands);
-  const bool stopped =
-      std::ranges::any_of(errands, [](const auto& errand) { return errand.outcome.done(); });
-  return stopped ? Outcome() : NoTrace(trace_id);
-}
-
-// ---- Reading ----------------------------------------------------------------------------------
-
-using Reading = Nodes::Errand<v1::ReadTraceRequest, v1::ReadTraceResponse>;
-
 // The events of one node, of which the first `taken` were given out.
 struct Row {
   google::protobuf::RepeatedPtrField<v1::TraceEvent> events;
@@ -111,9 +65,9 @@ struct Row {
   }
 };
 
-// Moves events to `answer`, oldest first, as long as no row can have an older one later.
+// Moves events to `response`, oldest first, as long as no row can have an older one later.
 void Merge(std::vector<Row>& rows, std::int64_t until_us, std::uint32_t limit,
-           v1::ReadTraceResponse& answer) {
+           v1::ReadTraceResponse& response) {
   for (; limit > 0; --limit) {
     Row* first = nullptr;
     for (Row& row : rows) {
@@ -126,7 +80,7 @@ void Merge(std::vector<Row>& rows, std::int64_t until_us, std::uint32_t limit,
     constexpr std::int64_t kHoldUsMax = 10'000'000;
     if (first->NextUs() > until_us && first->NextUs() - until_us < kHoldUsMax) return;
     first->at_us = first->NextUs();
-    answer.add_events()->Swap(first->events.Mutable(first->taken++));
+    response.add_events()->Swap(first->events.Mutable(first->taken++));
   }
 }
 
@@ -155,34 +109,65 @@ std::optional<std::vector<std::uint32_t>> ParsePlaces(const std::string& cursor,
   return places;
 }
 
-Outcome Read(Nodes& nodes, const v1::ReadTraceRequest& request, v1::ReadTraceResponse& answer) {
+}  // namespace
+
+Outcome StartClusterTrace(const Cluster& cluster, const v1::StartTraceRequest& request,
+                          v1::Trace& response) {
+  const auto replies = cluster.CallAll(rpc::StartTrace, request);
+  if (Outcome started = replies.RequireAny(); !started.done()) return started;
+  TraceName name;
+  for (const auto& reply : replies) {
+    if (reply.done()) name.traces.emplace_back(reply.node, reply.response.trace_id());
+    response.MergeFrom(reply.response);
+  }
+  replies.AddMissing(response);
+  name.events_max = response.events_max();
+  if (replies.size() + replies.down.size() > 1) response.set_trace_id(TextOf(name));
+  return {};
+}
+
+Outcome StopClusterTrace(const Cluster& cluster, const v1::StopTraceRequest& request,
+                         v1::StopTraceResponse& response) {
+  Replies<v1::StopTraceRequest, v1::StopTraceResponse> calls;
+  for (const auto& [node, id] : ParseName(request.trace_id()).traces) {
+    calls.push_back({node, request});
+    calls.back().request.set_trace_id(id);
+  }
+  if (calls.empty()) return cluster.CallNode(cluster.self(), rpc::StopTrace, request, response);
+  cluster.CallEach(rpc::StopTrace, calls);
+  return calls.RequireAny().done() ? Outcome() : NoTrace(request.trace_id());
+}
+
+Outcome ReadClusterTrace(const Cluster& cluster, const v1::ReadTraceRequest& request,
+                         v1::ReadTraceResponse& response) {
   const TraceName name = ParseName(request.trace_id());
-  if (name.traces.empty()) return NoTrace(request.trace_id());
+  if (name.traces.empty())
+    return cluster.CallNode(cluster.self(), rpc::ReadTrace, request, response);
   auto places = ParsePlaces(request.cursor(), name.traces.size());
   if (!places)
     return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
 
   const std::int64_t began_us = NowUs();
-  std::vector<Reading> readings;
+  std::vector<NodeCall<v1::ReadTraceRequest, v1::ReadTraceResponse>> readings;
   for (std::size_t i = 0; i < name.traces.size(); ++i) {
-    Reading& reading = readings.emplace_back();
+    auto& reading = readings.emplace_back();
     reading.node = name.traces[i].first;
     reading.request.set_trace_id(name.traces[i].second);
     reading.request.set_cursor(std::to_string((*places)[i]));
     reading.request.set_tenant(request.tenant());
     reading.request.set_limit(kEventsAtOnce);
   }
-  nodes.Run("ReadTrace", readings);
+  cluster.CallEach(rpc::ReadTrace, readings);
 
   std::vector<Row> rows(readings.size());
   bool known = false;
   for (std::size_t i = 0; i < readings.size(); ++i) {
     const Outcome& outcome = readings[i].outcome;
     // A node that was started again knows nothing of it.
-    rows[i].ended = !outcome.done() || readings[i].answer.ended();
+    rows[i].ended = !outcome.done() || readings[i].response.ended();
     known |= outcome.kind() != Kind::kNotFound;
-    rows[i].events.Swap(readings[i].answer.mutable_events());
-    if (!outcome.done()) AddMissing(readings[i].node, outcome, answer);
+    rows[i].events.Swap(readings[i].response.mutable_events());
+    if (!outcome.done()) AddMissing(readings[i].node, outcome, response);
   }
   if (!known) return NoTrace(request.trace_id());
 
@@ -191,27 +176,14 @@ Outcome Read(Nodes& nodes, const v1::ReadTraceRequest& request, v1::ReadTraceRes
   const std::uint32_t left = name.events_max - std::min(seen, name.events_max);
   const std::uint32_t limit =
       request.limit() == 0 ? kEventsAtOnce : std::min(request.limit(), kEventsAtOnce);
-  Merge(rows, all_ended ? INT64_MAX : began_us - kSkewUs, std::min(limit, left), answer);
+  Merge(rows, all_ended ? INT64_MAX : began_us - kSkewUs, std::min(limit, left), response);
   for (std::size_t i = 0; i < rows.size(); ++i) {
     (*places)[i] += static_cast<std::uint32_t>(rows[i].taken);
   }
-  answer.set_next(PlacesText(*places));
-  const bool full = static_cast<std::uint32_t>(answer.events_size()) == left;
-  answer.set_ended(full || (all_ended && std::ranges::all_of(rows, &Row::empty)));
+  response.set_next(PlacesText(*places));
+  const bool full = static_cast<std::uint32_t>(response.events_size()) == left;
+  response.set_ended(full || (all_ended && std::ranges::all_of(rows, &Row::empty)));
   return {};
-}
-
-}  // namespace
-
-void AddClusterWideTraces(Nodes& nodes, CallTable& table) {
-  table.Add<v1::StartTraceRequest, v1::Trace>(
-      "StartTrace",
-      [&nodes](const auto& request, auto& answer) { return Start(nodes, request, answer); });
-  table.Add<v1::ReadTraceRequest, v1::ReadTraceResponse>(
-      "ReadTrace",
-      [&nodes](const auto& request, auto& answer) { return Read(nodes, request, answer); });
-  table.Add<v1::StopTraceRequest, v1::StopTraceResponse>(
-      "StopTrace", [&nodes](const auto& request, auto&) { return Stop(nodes, request); });
 }
 
 }  // namespace tern::admin

@@ -1,10 +1,11 @@
-#include "broker/admin/tenants/tenant_creator.h"
+#include "broker/reconcile/tenant_creator.h"
 
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "broker/accounts/validation.h"
+#include "broker/admin/accounts/account_calls.h"
 #include "broker/tenancy/names.h"
 #include "storage/base/log.h"
 
@@ -95,7 +96,8 @@ Outcome TenantCreator::CreateBatch(const Requests& batch) {
       edits.emplace_back(
           accounts::TenantEdit{accounts::Mode::kEnsure, at->first, service_.GetDefaults()});
     }
-    outcome = edits.empty() ? service_.AwaitEnforced(all->revision) : service_.Change(edits);
+    outcome =
+        edits.empty() ? AwaitAccounts(service_.cluster(), all->revision) : service_.Change(edits);
     if (!outcome.done()) break;
     for (const accounts::Edit& edit : edits) {
       log::Info("tenant created for a client",

@@ -1,0 +1,76 @@
+// Lists that several nodes make together: one part after the other, each page by page. A cursor
+// names the current part and holds that node's own cursor. So any node can continue the list, and
+// none keeps state for it.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/admin/calls/page.h"
+#include "broker/admin/nodes/cluster.h"
+
+namespace tern::admin {
+
+struct ListPosition {
+  std::string part;
+  std::string cursor;  // within the part; empty at its beginning
+};
+[[nodiscard]] std::string FormatListPosition(const ListPosition& position);
+[[nodiscard]] std::optional<ListPosition> ParseListPosition(const std::string& cursor);
+
+// Halves the request's limit while the page is too large to forward.
+template <typename Request, typename Response>
+Outcome CallForPage(const Cluster& cluster, const std::string& node,
+                    rpc::Method<Request, Response> method, Request& request, Response& page) {
+  for (;;) {
+    Outcome outcome = cluster.CallNode(node, method, request, page);
+    if (outcome.kind() != Outcome::Kind::kTooLarge || request.limit() < 2) return outcome;
+    request.set_limit(request.limit() / 2);
+  }
+}
+
+// `parts` are sorted. `read(part, request, page, node)` reads a page of one, and sets `node` to the
+// node that it has called, if any. A node that fails is listed in `missing`, unless it is the only
+// one that is up.
+template <typename Request, typename Response>
+Outcome ListParts(const std::vector<std::string>& parts, bool has_peers, const auto& read,
+                  int (Response::*count_rows)() const, Request request, Response& response) {
+  std::optional<ListPosition> position = ParseListPosition(request.cursor());
+  if (!position) {
+    return {Outcome::Kind::kInvalid,
+            "cursor: invalid; pass the value of next from the previous page"};
+  }
+  auto part = std::ranges::lower_bound(parts, position->part);
+  // The node of that part has gone, and its clients with it.
+  if (part != parts.end() && *part != position->part) position->cursor.clear();
+  Outcome not_found;
+  bool is_found = false;
+  Page page(request.limit());
+  for (std::uint32_t wanted = 0; part != parts.end() && (wanted = page.wanted()) != 0;) {
+    request.set_limit(wanted);
+    request.set_cursor(position->cursor);
+    Response rows;
+    std::string node;
+    Outcome outcome = read(*part, request, rows, node);
+    if (outcome.kind() == Outcome::Kind::kInvalid || node.empty()) return outcome;
+    if (outcome.kind() == Outcome::Kind::kNotFound) {
+      not_found = std::move(outcome);
+    } else {
+      is_found = true;
+      if (!outcome.done() && !has_peers) return outcome;
+      if (!outcome.done()) AddMissing(node, outcome, response);
+    }
+    page.Took(static_cast<std::size_t>((rows.*count_rows)()));
+    position->cursor = std::exchange(*rows.mutable_next(), {});
+    response.MergeFrom(rows);
+    if (position->cursor.empty()) ++part;
+  }
+  if (part == parts.end()) return is_found ? Outcome() : not_found;
+  response.set_next(FormatListPosition({*part, position->cursor}));
+  return {};
+}
+
+}  // namespace tern::admin
