@@ -60,7 +60,7 @@ std::vector<std::uint8_t> AnswerCall(const CallTable& table, std::span<const std
 }
 
 Outcome DecodeReply(std::span<const std::uint8_t> reply, Message& response) {
-  const Outcome unreadable(Kind::kInternal, "cannot decode the node's response");
+  Outcome unreadable(Kind::kInternal, "cannot decode the node's response");
   FieldReader reader(reply);
   const auto kind = KindNamed(reader.GetText());
   const std::string_view sentence = AsText(reader.GetBytes());
