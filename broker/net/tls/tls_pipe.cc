@@ -24,8 +24,8 @@ constexpr std::size_t kRecordBytes = SSL3_RT_MAX_PLAIN_LENGTH;
 constexpr std::size_t kSmallRecordBytes = 4000;
 // The records of this much plaintext share one system call.
 constexpr std::size_t kRecordBatchBytes = 8 * kSmallRecordBytes;
-// A peer that takes so many in a second (8 MB, more than a socket buffers) gets full-size records.
-constexpr std::uint8_t kBatchesOfFastPeer = 255;
+// A peer that takes so much in a second, which is more than a socket buffers, gets larger records.
+constexpr std::uint16_t kKilobytesOfFastPeer = 8000;
 
 // Where OpenSSL's records go during TlsPipe::Write().
 thread_local std::string* record_batch = nullptr;
@@ -457,7 +457,7 @@ IoResult TlsPipe::Write(std::span<const iovec> entries) {
     std::size_t batched = 0;
     while (batched < kRecordBatchBytes) {
       const std::span<const std::uint8_t> bytes =
-          gather.Next(full_batches_ == kBatchesOfFastPeer ? kRecordBytes : kSmallRecordBytes);
+          gather.Next(kilobytes_ >= kKilobytesOfFastPeer ? kRecordBytes : kSmallRecordBytes);
       if (bytes.empty()) break;
       std::size_t n = 0;
       record_batch = &records;
@@ -473,7 +473,7 @@ IoResult TlsPipe::Write(std::span<const iovec> entries) {
       gather.Take(n);
       batched += n;
     }
-    if (batched >= kRecordBatchBytes) CountFullBatch();
+    if (batched > kSmallRecordBytes) CountBatch(batched);
     const IoResult sent = SendRecords(records);
     if (sent.status == IoStatus::kWouldBlock) {
       extra().unsent = records;
@@ -501,11 +501,11 @@ IoResult TlsPipe::SendRecords(std::string& records) {
   return {};
 }
 
-void TlsPipe::CountFullBatch() {
-  if (full_batches_ == kBatchesOfFastPeer) return;
-  const auto second = static_cast<std::uint16_t>(std::time(nullptr));
-  if (std::exchange(batch_second_, second) != second) full_batches_ = 0;
-  ++full_batches_;
+void TlsPipe::CountBatch(std::size_t bytes) {
+  if (kilobytes_ >= kKilobytesOfFastPeer) return;
+  const auto second = static_cast<std::uint8_t>(std::time(nullptr));
+  if (std::exchange(second_, second) != second) kilobytes_ = 0;
+  kilobytes_ = static_cast<std::uint16_t>(kilobytes_ + bytes / 1000);
 }
 
 void TlsPipe::ShutdownWrite(net::CloseCause cause) {

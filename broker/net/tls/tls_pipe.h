@@ -81,7 +81,7 @@ class TlsPipe final : public net::Pipe {
   [[nodiscard]] Extra& extra();
   // Removes what the pipe below takes from `records`. kOk: that was all.
   [[nodiscard]] net::IoResult SendRecords(std::string& records);
-  void CountFullBatch();
+  void CountBatch(std::size_t bytes);
   [[nodiscard]] bool is_client() const { return SSL_is_server(ssl_.get()) == 0; }
   [[nodiscard]] net::IoResult Connect();
   void RecordReadFailure(net::IoStatus status, unsigned long error);
@@ -102,8 +102,9 @@ class TlsPipe final : public net::Pipe {
   net::Readiness below_wait_ = net::Readiness::kReadable;  // What it said last to wait for.
   net::IoStatus below_status_ = net::IoStatus::kOk;        // How it ended or broke.
 
-  std::uint8_t full_batches_ = 0;  // In that second. It stays at its maximum.
-  std::uint16_t batch_second_ = 0;
+  // The batches of several records in one second. The count stays once the peer has proved fast.
+  std::uint8_t second_ = 0;
+  std::uint16_t kilobytes_ = 0;
 };
 
 }  // namespace tern::tls

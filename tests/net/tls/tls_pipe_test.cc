@@ -150,6 +150,23 @@ TEST_P(TlsPipeTest, RecordsFitTheBufferOfASmallDevice) {
   EXPECT_EQ(pair.client.Receive(), text);
 }
 
+TEST_P(TlsPipeTest, APeerProvesFastAlsoByManyShortWrites) {
+  TlsPair pair(options_, {.version = GetParam()});
+  pair.Shake();
+  std::string text(12'000, 'x');
+  const iovec entry{text.data(), text.size()};
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+  std::size_t written = 0;
+  for (std::size_t record_bytes = 0; record_bytes < text.size(); written += text.size()) {
+    ASSERT_LT(std::chrono::steady_clock::now(), deadline);
+    ASSERT_EQ(pair.pipe->Write({&entry, 1}).bytes, text.size());
+    const std::string wire = pair.far.Receive();
+    record_bytes =
+        256U * static_cast<std::uint8_t>(wire.at(3)) + static_cast<std::uint8_t>(wire.at(4));
+  }
+  EXPECT_GT(written, 8'000'000U);
+}
+
 TEST_P(TlsPipeTest, NoByteIsLostWhenTheRecordsOfAFastPeerGrow) {
   TlsPair pair(options_, {.version = GetParam()});
   pair.Shake();
