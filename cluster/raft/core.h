@@ -235,6 +235,7 @@ class Core {
   Counters counters_;
 
   Role role_ = Role::kFollower;
+  bool is_successor_ = false;  // Its latest election was for a transfer.
   Term term_;
   ReplicaId vote_;
   ReplicaId leader_;

@@ -43,6 +43,7 @@ void Core::StartPreVote() {
 
 void Core::StartElection(bool transfer) {
   role_ = Role::kCandidate;
+  is_successor_ = transfer;
   leader_ = kNoReplica;
   ++term_;
   vote_ = config_.self;
@@ -97,6 +98,12 @@ Refusal Core::OnVoteAnswer(const Message& message) {
   // A grant of an earlier pre-vote says nothing about this one's term.
   if (pre && !message.refused && message.term != term_.Next()) return Refusal::kStaleTerm;
   if (!history_.Latest().IsVoter(message.from)) return Refusal::kUnknownSender;
+  // An earlier candidate may have spent this term's votes, and the old leader's may never come if
+  // it leaves for a hung disk. Nobody leads now, so the successor tries the next term at once.
+  if (!pre && message.refused && is_successor_) {
+    StartPreVote();
+    return Refusal::kNone;
+  }
   tally_.Record(message.from, !message.refused);
   CountVotes();
   return Refusal::kNone;

@@ -143,6 +143,24 @@ TEST(RaftPaper, T3_10_ATargetThatLagsGetsEverythingFirst) {
   EXPECT_EQ(group.at(2).state, (std::vector<std::string>{"x"}));
 }
 
+TEST(RaftPaper, T3_10_ATargetWhoseTermIsSpentTriesTheNextWithoutATimeout) {
+  Harness group(3);
+  group.Elect(1);
+  // Replica 3 votes for itself in term 2, and nobody hears of it.
+  Message stand = From(1, MessageType::kTimeoutNow, 1);
+  stand.to = ReplicaId(3);
+  group.Isolate(3);
+  ASSERT_EQ(group.core(3).Step(stand), Refusal::kNone);
+  group.Settle();
+  ASSERT_EQ(Of(group, 3).term, Term(2));
+  group.Heal();
+  group.DropIf([](const Message& message) { return message.to == ReplicaId(1); });
+  ASSERT_EQ(group.core(1).Transfer(ReplicaId(2)), Refusal::kNone);
+  group.Settle();
+  EXPECT_EQ(Of(group, 2).role, Role::kLeader);
+  EXPECT_EQ(Of(group, 2).term, Term(3));
+}
+
 TEST(RaftPaper, T3_10_ATransferThatTakesTooLongIsGivenUp) {
   Harness group(3);
   group.Elect(1);
