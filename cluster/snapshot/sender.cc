@@ -156,6 +156,7 @@ bool Sender::Repeat(Transfer& transfer) {
 void Sender::AskIfSilent(Transfer& transfer) {
   if (now_ms_ < transfer.until_ms) return;
   transfer.until_ms = now_ms_ + options_.silence_ms;
+  transfer.is_asked = true;
   const ResumePoint end{transfer.wanted.term, transfer.frames - 1};
   static_cast<void>(Put(transfer, EncodeResume(transfer.wanted.group, transfer.id, end)));
 }
@@ -169,11 +170,13 @@ void Sender::Hear(const std::string& node, const Frame& frame) {
   if (transfer.stage == Stage::kPausing) return;
   transfer.until_ms = now_ms_ + options_.silence_ms;
   if (frame.type == FrameType::kTaking) Report(transfer, raft::SnapshotReport::kProgress);
-  if (frame.type == FrameType::kRefused) {
+  // Then it has probably installed the snapshot. If not, it rejects the core's next probe.
+  const bool was_asked = std::exchange(transfer.is_asked, false);
+  if (frame.type == FrameType::kRefused && !was_asked) {
     MaybeHastenCheckpoint();
-    Pause(transfer);
+    return Pause(transfer);
   }
-  if (frame.type != FrameType::kTaken) return;
+  if (frame.type == FrameType::kTaking) return;
   Report(transfer, raft::SnapshotReport::kDelivered);
   transfers_.erase(found);
   checkpoint_backoff_ms_ = 0;

@@ -78,6 +78,7 @@ class Sender {
     Stage stage = Stage::kWaiting;
     std::shared_ptr<Source> source = nullptr;
     std::uint64_t until_ms = 0;          // kPausing: its end; kSent: when to ask
+    bool is_asked = false;               // kSent: since the follower's last word
     bool mends = false;                  // the follower wants it, not the core
     std::uint64_t frames = 0;            // queued for the first time: the offer, then pieces
     std::deque<SharedBytes> kept = {};   // the last pieces

@@ -194,6 +194,7 @@ TEST_F(BrokenTransfers, EndSoonAfterTheFollowersLastWordWasLost) {
   EXPECT_EQ(leader_->transfers().sent().wanted.Value(), 0);
   EXPECT_TRUE(cluster_->Agree(1));
   EXPECT_EQ(absent_->host().installed().Value(), 1U);
+  EXPECT_EQ(leader_->transfers().sent().failed.Value(), failed_before_);
 }
 
 TEST_F(BrokenTransfers, AreGivenUpByBothEndsWhenItStaysBroken) {
