@@ -617,9 +617,11 @@ void Outbound::RemoveExpired() {
 bool Outbound::IsQueueFull(std::string_view payer, std::size_t cost) const {
   const config::Mqtt& settings = sessions_.settings();
   const auto [messages, bytes] = CountQueued(payer, /*is_live_qos0=*/false);
+  // Drops lower a tenant's share only while it pays for something in this queue.
   return messages > 0 &&
          (messages >= settings.max_queued_messages || bytes + cost > settings.max_queued_bytes ||
-          (!payer.empty() && sessions_.global_backlog().ExceedsShare(payer)));
+          (state_->queue->backlog.charges().contains(payer) &&
+           sessions_.global_backlog().ExceedsShare(payer)));
 }
 
 bool Outbound::MakeRoom(std::string_view topic, std::size_t cost) {

@@ -291,6 +291,23 @@ TEST_F(TenantShares, ABurstPaysForWhatWaitsBehindItAtALaggingBackEnd) {
   }
 }
 
+TEST_F(TenantShares, AShareThatOneBackEndFillsDropsNothingThatIsPaidForAtAnother) {
+  options_.settings.max_packet_size = 100'000;
+  options_.settings.queue_full = config::QueueFull::kDropOldest;
+  pressure_.budget_bytes.Set(1'200'000);
+  Start();
+  Peer& lagging = Join("", "lagging", "$tenant/+/t/#");
+  Publish("loud", 70, 1000);
+  Publish("quiet", 20, 1000);
+  for (int i = 0; i < 50; ++i) lagging.Acknowledge(lagging.TakePublishes());
+  Peer& stuck = Join("", "stuck", "$tenant/quiet/other");
+  Peer& device = Join("quiet", "device");
+  for (int i = 0; i < 30; ++i) device.Publish("other", std::string(50'000, 'x'), QoS::k1);
+  Publish("quiet", 1);
+  EXPECT_THAT(Drain(stuck), SizeIs(testing::Lt(30U)));
+  EXPECT_THAT(Drain(lagging, "$tenant/quiet/"), SizeIs(21));
+}
+
 TEST_F(TenantShares, NobodyPaysForAnotherTenantsStuckJobs) {
   Start();
   DefineGlobal(/*is_queue=*/true);

@@ -98,12 +98,15 @@ void StreamShares::Count(const streams::Stream& stream, streams::PartitionKey ke
 StreamShares::Bytes StreamShares::TakeArrivals(streams::PartitionKey key,
                                                Partition& partition) const {
   Bytes before = std::exchange(partition.added, {});
+  const std::uint64_t old_end =
+      std::exchange(partition.end_offset, context_.state->streams().GetLog(key).end().offset);
   Bytes arrivals;
   for (const auto& [tenant, spans] : context_.state->streams().tenant_spans().at(key)) {
     const std::uint64_t added = spans.added_bytes();
     partition.added.emplace_hint(partition.added.end(), tenant, added);
-    // The count starts anew after the tenant's last record is trimmed.
-    arrivals[tenant] = added >= before[tenant] ? added - before[tenant] : added;
+    // The count starts anew after the tenant's last record is trimmed. Then all its spans are new.
+    arrivals[tenant] =
+        std::max(added - std::min(added, before[tenant]), spans.SumFrom(old_end).at_least);
   }
   return arrivals;
 }

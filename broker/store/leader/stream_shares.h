@@ -53,6 +53,7 @@ class StreamShares {
     // As of the last count.
     Bytes added;
     std::uint64_t progress = 0;
+    std::uint64_t end_offset = 0;
     std::uint64_t end_bytes = 0;
     std::int64_t next_count_ms = 0;
   };
