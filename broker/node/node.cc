@@ -198,7 +198,7 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
       disk_, accounts_.source());
   cluster_ = std::make_unique<admin::Cluster>(calls_->name(), store_.shards(),
                                               peers_->MakeNodeList(calls_->name()));
-  rebalance_ = std::make_unique<admin::RebalanceService>(*cluster_, !storage_.membership());
+  rebalance_ = std::make_unique<admin::RebalanceService>(*cluster_);
   accounts_.Attach({calls_.get(), peers_->lease(), storage.has_account_group(),
                     [this] { return storage_.RecordAccountGroup(); },
                     [this](const std::string& user_name) { return HasOtherLogin(user_name); },

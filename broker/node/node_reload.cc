@@ -89,7 +89,7 @@ std::vector<config::UnappliedEntry> Node::Reload(const config::Settings& now,
   admin_->SetJwt(now.admin.jwt);
   for (WatchedFiles* files : ListWatchedFiles()) files->Reload(problems);
   expiry_watch_.Configure(settings_, now, ListTlsLayers());
-  if (peers_->environment() != nullptr) {
+  if (!cluster_->is_standalone()) {
     std::ranges::move(
         admin::ListWaitingBridges(*cluster_, *bridges_, std::move(old_bridges), now.bridges),
         std::back_inserter(unapplied));

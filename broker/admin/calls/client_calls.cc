@@ -178,8 +178,7 @@ Outcome ListClients(const Cluster& cluster, const v1::ListClientsRequest& reques
     node = part;
     return CallForPage(cluster, node, rpc::ListClients, page_request, page);
   };
-  return ListParts(up, up.size() > 1, read, &v1::ListClientsResponse::clients_size, request,
-                   response);
+  return ListParts(cluster, up, read, &v1::ListClientsResponse::clients_size, request, response);
 }
 
 // A client is connected to at most one node.

@@ -122,27 +122,29 @@ Outcome StartClusterTrace(const Cluster& cluster, const v1::StartTraceRequest& r
   }
   replies.AddMissing(response);
   name.events_max = response.events_max();
-  if (replies.size() + replies.down.size() > 1) response.set_trace_id(TextOf(name));
+  if (!cluster.is_standalone()) response.set_trace_id(TextOf(name));
   return {};
 }
 
 Outcome StopClusterTrace(const Cluster& cluster, const v1::StopTraceRequest& request,
                          v1::StopTraceResponse& response) {
+  if (cluster.is_standalone())
+    return cluster.CallNode(cluster.self(), rpc::StopTrace, request, response);
   Replies<v1::StopTraceRequest, v1::StopTraceResponse> calls;
   for (const auto& [node, id] : ParseName(request.trace_id()).traces) {
     calls.push_back({node, request});
     calls.back().request.set_trace_id(id);
   }
-  if (calls.empty()) return cluster.CallNode(cluster.self(), rpc::StopTrace, request, response);
   cluster.CallEach(rpc::StopTrace, calls);
-  return calls.RequireAny().done() ? Outcome() : NoTrace(request.trace_id());
+  return !calls.empty() && calls.RequireAny().done() ? Outcome() : NoTrace(request.trace_id());
 }
 
 Outcome ReadClusterTrace(const Cluster& cluster, const v1::ReadTraceRequest& request,
                          v1::ReadTraceResponse& response) {
-  const TraceName name = ParseName(request.trace_id());
-  if (name.traces.empty())
+  if (cluster.is_standalone())
     return cluster.CallNode(cluster.self(), rpc::ReadTrace, request, response);
+  const TraceName name = ParseName(request.trace_id());
+  if (name.traces.empty()) return NoTrace(request.trace_id());
   auto places = ParsePlaces(request.cursor(), name.traces.size());
   if (!places)
     return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};

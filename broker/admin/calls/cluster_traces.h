@@ -1,7 +1,7 @@
 // One trace on all nodes: each writes its own, and a read merges them by time.
 //
 // The caller holds all state: `trace_id` names the trace on each node, and `cursor` says how far
-// each was read. So any node can continue. A cluster of one node passes on that node's own names.
+// each was read. So any node can continue. A standalone node passes on its own numbers.
 #pragma once
 
 #include <cstdint>

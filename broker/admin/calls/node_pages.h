@@ -33,10 +33,10 @@ Outcome CallForPage(const Cluster& cluster, const std::string& node,
 }
 
 // `parts` are sorted. `read(part, request, page, node)` reads a page of one, and sets `node` to the
-// node that it has called, if any. A node that fails is listed in `missing`, unless it is the only
-// one that is up.
+// node that it has called, if any. A node that fails is listed in `missing`, unless it is
+// standalone.
 template <typename Request, typename Response>
-Outcome ListParts(const std::vector<std::string>& parts, bool has_peers, const auto& read,
+Outcome ListParts(const Cluster& cluster, const std::vector<std::string>& parts, const auto& read,
                   int (Response::*count_rows)() const, Request request, Response& response) {
   std::optional<ListPosition> position = ParseListPosition(request.cursor());
   if (!position) {
@@ -60,7 +60,7 @@ Outcome ListParts(const std::vector<std::string>& parts, bool has_peers, const a
       not_found = std::move(outcome);
     } else {
       is_found = true;
-      if (!outcome.done() && !has_peers) return outcome;
+      if (!outcome.done() && cluster.is_standalone()) return outcome;
       if (!outcome.done()) AddMissing(node, outcome, response);
     }
     page.Took(static_cast<std::size_t>((rows.*count_rows)()));

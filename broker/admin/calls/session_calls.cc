@@ -126,7 +126,10 @@ Outcome DeleteSessionAnywhere(const Cluster& cluster, const v1::DeleteSessionReq
     kick.set_client_id(request.client_id());
     static_cast<void>(cluster.CallAll(rpc::KickClient, kick));
   }
-  return cluster.CallShardLeader(request.client_id(), rpc::DeleteSession, request, response);
+  Outcome outcome =
+      cluster.CallShardLeader(request.client_id(), rpc::DeleteSession, request, response);
+  // A session without an expiry interval has ended with its connection.
+  return outcome.kind() == Kind::kNotFound ? Outcome() : outcome;
 }
 
 }  // namespace

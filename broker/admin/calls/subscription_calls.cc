@@ -281,7 +281,7 @@ Outcome ListSubscriptions(const Cluster& cluster, const v1::ListSubscriptionsReq
   if (request.kind() != kDurable) {
     for (const std::string& node : up) parts.push_back(std::string(kEphemeral) + ' ' + node);
   }
-  return ListParts(parts, up.size() > 1, std::bind_front(ReadSubscriptionPart, std::cref(cluster)),
+  return ListParts(cluster, parts, std::bind_front(ReadSubscriptionPart, std::cref(cluster)),
                    &v1::ListSubscriptionsResponse::subscriptions_size, request, response);
 }
 

@@ -194,7 +194,7 @@ Outcome GetClusterBridge(const Cluster& cluster, const v1::GetBridgeRequest& req
     return {};
   }
   Outcome outcome = replies.ExplainNotFound("bridge " + request.name());
-  if (response.missing().empty() || replies.size() == 1) return outcome;
+  if (response.missing().empty() || cluster.is_standalone()) return outcome;
   return {Outcome::Kind::kUnavailable, outcome.sentence()};
 }
 

@@ -102,7 +102,7 @@ Outcome OverviewService::CollectReports(std::chrono::seconds patience, Overview&
     }
   }
   // The rows of other nodes tell something even if no node has responded.
-  return overview.nodes_size() == 1 ? calls.RequireAny() : Outcome();
+  return cluster_.is_standalone() ? calls.RequireAny() : Outcome();
 }
 
 Outcome OverviewService::CollectHistory(std::uint32_t duration_s, std::chrono::seconds patience,

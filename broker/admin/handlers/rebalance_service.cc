@@ -34,13 +34,13 @@ Outcome CollectRebalance(const Cluster& cluster,
   return calls.listing;
 }
 
-Outcome StartRebalance(bool is_standalone, const Cluster& cluster,
-                       const v1::StartRebalanceRequest& options, v1::Rebalance& status) {
+Outcome StartRebalance(const Cluster& cluster, const v1::StartRebalanceRequest& options,
+                       v1::Rebalance& status) {
   if (options.rate() > 10'000) return {Outcome::Kind::kInvalid, "rate: expected at most 10000"};
   if (options.reconnect_timeout_s() > 3600) {
     return {Outcome::Kind::kInvalid, "reconnect_timeout_s: expected at most 3600"};
   }
-  if (is_standalone) {
+  if (cluster.is_standalone()) {
     status.set_state("done");
     status.set_message("a standalone node has nothing to balance");
     return {};
@@ -90,7 +90,7 @@ void LogRebalanceEnd(const RebalancePlanner& planner) {
 
 }  // namespace
 
-RebalanceService::RebalanceService(Cluster& cluster, bool is_standalone) : cluster_(cluster) {
+RebalanceService::RebalanceService(Cluster& cluster) : cluster_(cluster) {
   const auto report = [this](bool stops) {
     return [this, stops](const auto&, auto& status) {
       const std::scoped_lock lock(mutex_);
@@ -102,7 +102,7 @@ RebalanceService::RebalanceService(Cluster& cluster, bool is_standalone) : clust
       return Outcome();
     };
   };
-  cluster.Add(rpc::StartRebalance, nullptr, std::bind_front(StartRebalance, is_standalone));
+  cluster.Add(rpc::StartRebalance, nullptr, StartRebalance);
   cluster.Add(rpc::GetRebalance, report(/*stops=*/false), CollectRebalance);
   cluster.Add(rpc::StopRebalance, report(/*stops=*/true), CollectRebalance);
   cluster.Add(rpc::CoordinateRebalance, [this](const auto& request, auto& status) {

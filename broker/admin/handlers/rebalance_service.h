@@ -15,7 +15,7 @@ namespace tern::admin {
 class RebalanceService {
  public:
   // Adds its calls.
-  RebalanceService(Cluster& cluster, bool is_standalone);
+  explicit RebalanceService(Cluster& cluster);
 
   // Takes one step of a running rebalance. Main thread, at most once a second.
   void Poll();

@@ -76,7 +76,9 @@ void Cluster::Run(const char* method, const std::vector<Target>& targets, Second
   std::vector<const Target*> remote;
   for (const Target& target : targets) {
     if (*target.node == self_) {
-      *target.outcome = GetMethod(method).run_on_node(*target.request, *target.response);
+      const admin::Call::Handler& handler = GetMethod(method).run_on_node;
+      TERN_CHECK(handler != nullptr, "only a node handler runs on a node");
+      *target.outcome = handler(*target.request, *target.response);
       // As from another node.
       if (!target.outcome->done()) target.response->Clear();
       continue;
@@ -110,6 +112,7 @@ Outcome Cluster::RunOnDirectoryLeader(const char* method, const Message& request
     Outcome outcome;
     bool is_lost = false;
     Run(method, {{&leader->name, &request, &response, &outcome, &is_lost}}, kCallTimeout);
+    if (is_standalone()) return outcome;  // No other leader will follow.
     if (is_lost || outcome.kind() == Kind::kTimeout) {
       return {Kind::kTimeout,
               "the change may or may not take effect; check and repeat it. Leader " + leader->name +

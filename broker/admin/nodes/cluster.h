@@ -66,6 +66,7 @@ class Cluster {
   [[nodiscard]] question::Bytes Answer(std::span<const std::uint8_t> call) const;
 
   [[nodiscard]] const std::string& self() const { return self_; }
+  [[nodiscard]] bool is_standalone() const { return nodes_->is_standalone(); }
   [[nodiscard]] std::uint32_t shards() const { return shards_; }
   [[nodiscard]] NodeList& nodes() const { return *nodes_; }
   // The leader of each client's shard. Fails if one has none.

@@ -39,10 +39,12 @@ Outcome AwaitInForce(const Cluster& cluster, rpc::Method<Request, Response> meth
   };
   for (;; std::this_thread::sleep_for(Cluster::kRetryPause)) {
     // This node first: only then does its directory show all nodes that came up before the change.
-    const std::string lagging =
-        confirm(cluster.CallNodes({cluster.self()}, method, request)).empty()
-            ? confirm(cluster.CallAll(method, request, kConfirmationTimeout, confirmed))
-            : "any node";
+    std::string lagging = confirm(cluster.CallNodes({cluster.self()}, method, request));
+    if (lagging.empty()) {
+      lagging = confirm(cluster.CallAll(method, request, kConfirmationTimeout, confirmed));
+    } else if (!cluster.is_standalone()) {
+      lagging = "any node";
+    }
     if (lagging.empty()) return {};
     if (std::chrono::steady_clock::now() < end) continue;
     return {Outcome::Kind::kTimeout,

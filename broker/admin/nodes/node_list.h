@@ -25,6 +25,8 @@ class NodeList {
 
   virtual ~NodeList() = default;
 
+  // It can never have peers. That selects wording and answers, but no other path.
+  [[nodiscard]] virtual bool is_standalone() const { return false; }
   // Those that have not left, sorted by name.
   virtual Outcome ListMembers(std::vector<Member>& members) = 0;
   // The leader of each of these shards; empty if it has none.
@@ -40,6 +42,7 @@ class StandaloneNodeList final : public NodeList {
  public:
   explicit StandaloneNodeList(std::string name) : name_(std::move(name)) {}
 
+  [[nodiscard]] bool is_standalone() const override { return true; }
   Outcome ListMembers(std::vector<Member>& members) override {
     members = {{name_, "up", true, true}};
     return {};

@@ -129,7 +129,7 @@ Outcome CheckPrefixOfSessions(const TenantService& service, RecordPlace& place) 
 Outcome CheckPrefixOnAllNodes(const TenantService& service) {
   const auto replies = service.cluster().CallAll(rpc::CheckPrefixOfClients, {});
   const auto* const failed = replies.FindFailure();
-  if (failed == nullptr || replies.size() == 1) return replies.RequireAny();
+  if (failed == nullptr || service.cluster().is_standalone()) return replies.RequireAny();
   return {failed->outcome.kind(), "node " + failed->node + ": " + failed->outcome.sentence()};
 }
 
