@@ -121,16 +121,16 @@ void Writer::HandleFailedBatch(Partition& partition, const Batch& batch, const R
   // A deferred record waits only while it holds up nothing that could be written. A retried one
   // has been given up before.
   const streams::Record& first = partition.pending.front().record;
+  const bool is_deferred = result.kind == Result::Kind::kDeferred;
   if (result.kind == Result::Kind::kRejected ||
-      (result.kind == Result::Kind::kDeferred &&
-       (first.only_for != 0 || FindWritableRecord(partition, result.error.size())))) {
-    if (result.kind == Result::Kind::kDeferred) {
-      partition.deferred_bytes += first.encoded.size() + result.error.size();
-    }
+      (is_deferred && (first.only_for != 0 || partition.writable_offset > first.position.offset))) {
+    if (is_deferred) partition.deferred_bytes += first.encoded.size() + result.error.size();
     partition.search.RecordRejection();
     Bury(partition, {result.error});
     return Recover(partition);
   }
+  // It is tried once more, because what makes a later record writable may have come just now.
+  if (is_deferred && FindWritableRecord(partition, result.error.size())) return;
   if (result.retry_after_ms == 0) batch_limit_.RecordFailure(batch.taken);
   if (batch.taken == 1) partition.failed_offset = first.position.offset;
   Fail(partition, result);
@@ -142,7 +142,6 @@ void Writer::HandleFailedBatch(Partition& partition, const Batch& batch, const R
 bool Writer::FindWritableRecord(Partition& partition, std::size_t reason_bytes) {
   const std::deque<Pending>& pending = partition.pending;
   const std::uint64_t first_offset = pending.front().record.position.offset;
-  if (partition.writable_offset > first_offset) return true;
   std::map<std::uint64_t, streams::Record, std::greater<>> sample;  // by offset
   const auto add = [&sample](const streams::Record& one) { sample[one.position.offset] = one; };
   for (std::size_t i = 0; i < std::min(kProbedRecords, pending.size()); ++i) {

@@ -62,6 +62,7 @@ struct ScriptedDatabase : Target {
     Result result = Probe();
     const auto sent = batch;
     move.meanwhile();
+    if (after_write) after_write();
     if (!result.ok()) return result;
     for (const auto& [payload, time_us] : sent) {
       data.rows.push_back(payload);
@@ -76,6 +77,7 @@ struct ScriptedDatabase : Target {
   std::vector<std::pair<std::string, std::uint64_t>> batch;
   std::vector<std::size_t> sizes;  // of all attempts
   Result failure;
+  std::function<void()> after_write;
   bool commits_anyway = false;
   bool has_cursors = true;
   bool is_away = false;

@@ -148,6 +148,18 @@ TEST_F(SinkWriter, ADeferredRecordWaitsUntilItHoldsUpAWritableOne) {
   EXPECT_EQ(GetState().kind, PartitionState::Kind::kRunning);
 }
 
+TEST_F(SinkWriter, APartitionThatIsCreatedJustAfterAFailedWriteCostsNoRecord) {
+  settings.retry_max = settings.retry_min;
+  for (int i = 0; i < 2; ++i) Publish("s/0", "<early");
+  RunFor(1000);
+  target.after_write = [this] {
+    if (target.sizes.back() == 1) target.deferred = '>';
+  };
+  RunFor(1000);
+  EXPECT_THAT(target.data.rows, SizeIs(2));
+  EXPECT_EQ(position().dead_letters, 0U);
+}
+
 TEST_F(SinkWriter, LateReadingsDoNotCostABacklogThatTheDeadLettersCannotHold) {
   settings.retry_max = settings.retry_min;
   defined.streams[3].retention.max_bytes = 2000;
