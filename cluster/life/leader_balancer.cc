@@ -16,6 +16,8 @@ constexpr std::uint64_t kHeadStartMs = 50;
 constexpr std::uint64_t kLinkRecheckMs = 100;
 // Committed entries that a replica may lack when it is made the leader.
 constexpr std::uint64_t kTransferLagMax = 256;
+// Long enough to find a hung disk among the voters that the failed successor depended on.
+constexpr std::uint64_t kTransferRetryMs = 5000;
 
 }  // namespace
 
@@ -24,7 +26,8 @@ LeaderBalancer::LeaderBalancer(Environment environment)
       member_(environment_.member),
       range_(member_.range()),
       leaderless_since_ms_(range_.shards),
-      leads_(range_.shards) {}
+      leads_(range_.shards),
+      recent_transfers_(range_.shards) {}
 
 void LeaderBalancer::UpdatePlacement() {
   format_ = member_.directory().GetFormat();
@@ -73,17 +76,18 @@ NodeId LeaderBalancer::GetPreferredLeader(std::uint32_t shard) const {
 bool LeaderBalancer::DecideToLead(std::uint32_t shard) {
   if (follows_directory()) return member_.leads();
   const NodeId preferred = ChooseByRank(shard);
-  leads_[shard] = preferred == member_.self() || AwaitsCatchUp(shard, preferred);
+  leads_[shard] = preferred == member_.self() || KeepsLeadership(shard, preferred);
   return leads_[shard];
 }
 
-bool LeaderBalancer::AwaitsCatchUp(std::uint32_t shard, NodeId preferred) const {
+bool LeaderBalancer::KeepsLeadership(std::uint32_t shard, NodeId preferred) const {
   if (follows_directory() || ranks_.at(directory::PlaceOf(member_.self())) <= Rank::kDraining)
     return false;
   const raft::GroupId group(shard + 1ULL);
   const raft::Core& core = host_->Find(group)->core();
   const raft::Status status = core.GetStatus();
   if (status.role != raft::Role::kLeader || status.transfer_to) return false;
+  if (DoubtsSuccessor(shard, preferred)) return true;
   const raft::Progress* const progress = core.tracker().Find(FindReplica(preferred, group));
   if (progress == nullptr) return false;
   if (progress->state() == raft::ProgressState::kReplicate) {
@@ -91,6 +95,17 @@ bool LeaderBalancer::AwaitsCatchUp(std::uint32_t shard, NodeId preferred) const 
   }
   // While the replica is being probed its lag is unknown, so the last decision stands.
   return progress->state() == raft::ProgressState::kSnapshot || leads_[shard];
+}
+
+// A transfer ends a leadership that works, also if the successor then reaches no quorum. A healthy
+// leader therefore serves on rather than try the same node again at once, or one that is excluded.
+bool LeaderBalancer::DoubtsSuccessor(std::uint32_t shard, NodeId successor) const {
+  const std::uint32_t own_place = directory::PlaceOf(member_.self());
+  if (successor.raw() == 0 || ranks_.at(own_place) != Rank::kEligible) return false;
+  const std::optional<directory::NodeSet>& serving = member_.view().connectivity.serving_set;
+  if (serving && !(*serving)[own_place]) return false;
+  return recent_transfers_[shard].to == successor ||
+         (serving && !(*serving)[directory::PlaceOf(successor)]);
 }
 
 NodeId LeaderBalancer::ChooseByRank(std::uint32_t shard) const {
@@ -132,6 +147,8 @@ void LeaderBalancer::WatchQuietGroup(raft::GroupId group, bool allows_quiet) {
 
 void LeaderBalancer::BalanceShard(std::uint32_t shard, std::uint64_t now_ms) {
   const raft::GroupId group(shard + 1ULL);
+  Transfer& recent = recent_transfers_[shard];
+  if (now_ms >= recent.at_ms + kTransferRetryMs) recent = {};
   std::uint64_t& since_ms = leaderless_since_ms_[shard];
   if (member_.directory().founded() && FindReplica(member_.self(), group) == raft::kNoReplica) {
     since_ms = 0;
@@ -154,9 +171,10 @@ void LeaderBalancer::BalanceShard(std::uint32_t shard, std::uint64_t now_ms) {
     host_->Touch(group);
   } else if (status.role == raft::Role::kLeader && !status.transfer_to) {
     const NodeId successor = ChooseSuccessor(group, preferred);
-    if (successor.raw() == 0 || successor == member_.self() || AwaitsCatchUp(shard, successor))
+    if (successor.raw() == 0 || successor == member_.self() || KeepsLeadership(shard, successor))
       return;
-    static_cast<void>(core.Transfer(FindReplica(successor, group)));
+    if (core.Transfer(FindReplica(successor, group)) == raft::Refusal::kNone)
+      recent = {successor, now_ms};
     host_->Touch(group);
   }
 }

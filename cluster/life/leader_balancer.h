@@ -51,7 +51,7 @@ class LeaderBalancer {
   [[nodiscard]] bool follows_directory() const;
   // 0 if none is known.
   [[nodiscard]] NodeId GetPreferredLeader(std::uint32_t shard) const;
-  // Whether this node is to serve the shard: as its preferred leader, or while that one catches up.
+  // Whether this node is to serve the shard: as its preferred leader, or until that one can.
   [[nodiscard]] bool DecideToLead(std::uint32_t shard);
   // kNoReplica if the node has none in that group.
   [[nodiscard]] raft::ReplicaId FindReplica(NodeId node, raft::GroupId group) const;
@@ -65,11 +65,17 @@ class LeaderBalancer {
     std::uint64_t at_ms = 0;
     std::optional<raft::Term> directory_term;  // in which the node led the directory
   };
+  struct Transfer {
+    NodeId to;
+    std::uint64_t at_ms = 0;
+  };
 
   [[nodiscard]] Rank RankNode(const directory::Node& node) const;
   [[nodiscard]] NodeId ChooseByRank(std::uint32_t shard) const;
-  // This node leads the shard, and `preferred` lacks too much of its log to take over at once.
-  [[nodiscard]] bool AwaitsCatchUp(std::uint32_t shard, NodeId preferred) const;
+  // This node leads the shard, and `preferred` lacks too much of its log to take over at once, or
+  // might not win the election.
+  [[nodiscard]] bool KeepsLeadership(std::uint32_t shard, NodeId preferred) const;
+  [[nodiscard]] bool DoubtsSuccessor(std::uint32_t shard, NodeId successor) const;
   [[nodiscard]] NodeId ChooseSuccessor(raft::GroupId group, NodeId preferred) const;
   void BalanceShard(std::uint32_t shard, std::uint64_t now_ms);
   void WatchQuietGroup(raft::GroupId group, bool allows_quiet);
@@ -91,6 +97,8 @@ class LeaderBalancer {
   // By shard: since when it has had no leader; 0 if it has one.
   std::vector<std::uint64_t> leaderless_since_ms_;
   std::vector<bool> leads_;  // by shard: the last result of DecideToLead()
+  // By shard: the last transfer from this node, while it is too recent to be repeated.
+  std::vector<Transfer> recent_transfers_;
   std::map<raft::GroupId, Campaigns> campaigns_;
   std::map<NodeId, Recheck> rechecks_;
   NodeId directory_leader_;  // the last one

@@ -40,8 +40,8 @@ if(NOT TERN_SANITIZE)
   add_test(NAME cluster_sim.lasting COMMAND cluster_sim --lasting --seeds 1 20)
   add_test(NAME cluster_sim.hung_at_start COMMAND cluster_sim --lasting --seed 700988)
   # Elections beside a hung disk (two), a link that flaps from the start, a slow link in a bare quorum,
-  # and an excluded leader whose old directory yields another serving set.
-  foreach(seed 11001042 11001647 21002740 21009463 357719851)
+  # an excluded leader whose old directory yields another serving set, and a successor that cannot win.
+  foreach(seed 11001042 11001647 21002740 21009463 357719851 797175423)
     add_test(NAME cluster_sim.lasting_${seed} COMMAND cluster_sim --lasting --seed ${seed})
     set_tests_properties(cluster_sim.lasting_${seed} PROPERTIES LABELS "unit" TIMEOUT 600)
   endforeach()
