@@ -158,23 +158,34 @@ class ClusterAdmin(unittest.TestCase):
             receiver.disconnect()
             sender.disconnect()
 
+
+@ternmq_only
+class PausedNode(unittest.TestCase):
+    """A cluster of its own, because the paused node may be declared down after it has gone on."""
+
     def test_a_node_that_does_not_answer_is_named(self):
-        leader = wait_for(lambda: leading(self.nodes), "a node to lead")
-        asked, silent = (node for node in self.nodes if node is not leader)
+        nodes = self.enterContext(Cluster(3))
+        leader = wait_for(lambda: leading(nodes), "a node to lead")
+        asked, silent = (node for node in nodes if node is not leader)
         name = silent.settings["node.name"]
+
+        def list_missing():
+            status, answer = ask(asked, "GET", "/clients")
+            self.assertEqual(status, 200, answer)
+            return answer["missing"]
 
         def named():
             """Whether the answer came before the others had declared the silent node down."""
             silent.process.send_signal(signal.SIGSTOP)
             try:
-                missing = self.do(asked, "GET", "/clients")["missing"]
+                missing = list_missing()
             finally:
                 silent.process.send_signal(signal.SIGCONT)
             silent.await_ready()
             return [node["node"] for node in missing] == [name] and missing[0]["reason"]
 
         wait_for(named, "a list that names the node that was stopped", 60)
-        wait_for(lambda: not self.do(asked, "GET", "/clients")["missing"], "all nodes to answer again", 30)
+        wait_for(lambda: not list_missing(), "all nodes to answer again", 30)
 
 
 if __name__ == "__main__":
