@@ -17,18 +17,13 @@ inline std::uint64_t LoadEight(const char* at) noexcept {
   return word;
 }
 
-// High bits where a byte may be zero; none at all exactly when no byte is zero. (A borrow can add
-// false marks, but only above a true one.)
-constexpr std::uint64_t MarkZeroBytes(std::uint64_t word) noexcept {
-  return (word - kEachByte) & ~word & kHighBits;
-}
-
-// Not zero when one of the eight bytes is above 0x7F, is zero or is one of kBanned.
+// Not zero when one of the eight bytes is above 0x7F, is zero or is one of kBanned. Of the ASCII
+// bytes, only zero gets a high bit by subtracting one. A borrow adds marks only above a true one.
 template <char... kBanned>
 constexpr std::uint64_t MarkUnusual(std::uint64_t word) noexcept {
-  std::uint64_t marks = (word & kHighBits) | MarkZeroBytes(word);
-  ((marks |= MarkZeroBytes(word ^ (kEachByte * static_cast<std::uint8_t>(kBanned)))), ...);
-  return marks;
+  std::uint64_t marks = word | (word - kEachByte);
+  ((marks |= (word ^ (kEachByte * static_cast<std::uint8_t>(kBanned))) - kEachByte), ...);
+  return marks & kHighBits;
 }
 
 // True when every byte of `text` is ASCII, not U+0000 and none of kBanned.

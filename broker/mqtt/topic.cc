@@ -52,17 +52,18 @@ const char* SharedRule(std::string_view filter) noexcept {
   return WildcardRule(rest.substr(slash + 1));
 }
 
+[[gnu::noinline]] const char* UnusualNameRule(std::string_view topic) noexcept {
+  if (const char* rule = TextRule(topic)) return rule;
+  return HasWildcard(topic) ? "a topic name must not contain wildcards [MQTT-3.3.2-2]" : nullptr;
+}
+
 }  // namespace
 
 const char* TopicNameRule(std::string_view topic) noexcept {
   if (!topic.empty() && topic.size() <= kMaxStringSize && PlainAscii<'+', '#'>(topic)) {
     return nullptr;
   }
-  if (const char* rule = TextRule(topic)) return rule;
-  if (topic.find_first_of("+#") != std::string_view::npos) {
-    return "a topic name must not contain wildcards [MQTT-3.3.2-2]";
-  }
-  return nullptr;
+  return UnusualNameRule(topic);
 }
 
 const char* TopicFilterRule(std::string_view filter) noexcept {

@@ -234,7 +234,7 @@ void Client::OnAck(const mqtt::Frame& frame) {
       inbound_.OnPubrel(*ack);
       break;
   }
-  ContinueReplay();
+  if (replay_ != nullptr) ContinueReplay();
 }
 
 void Client::OnPing(const mqtt::Frame& frame) {

@@ -307,14 +307,17 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
   }
   if (sessions().settings().sparkplug_aware) [[unlikely]]
     RetainSparkplugBirth(message, shared_payload);
-  mqtt::MessageView retained = message;  // for the store that retains it
-  if (publish.retain) retained.publisher = sessions().gate().PublisherOf(subject);
+  const auto for_store = [&] {
+    mqtt::MessageView stored = message;
+    if (publish.retain) stored.publisher = sessions().gate().PublisherOf(subject);
+    return stored;
+  };
   UnansweredPublish entry;
   entry.qos = publish.qos;
   entry.packet_id = publish.packet_id;
   entry.payload_bytes = static_cast<std::uint32_t>(message.payload.size());
   if (publish.qos == QoS::k2) {
-    if (durable_) return ReceiveDurableQos2(publish.packet_id, retained, shared_payload);
+    if (durable_) return ReceiveDurableQos2(publish.packet_id, for_store(), shared_payload);
     kept().received.Insert(publish.packet_id);
   }
   if (publish.retain && (publish.qos != QoS::k0 || BeginAwaitingVersion())) {
@@ -323,11 +326,11 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
     entry.durable = true;
     entry.message = MessageRef(message, shared_payload);
     const Ticket ticket{connection().handle(), Remember(std::move(entry))};
-    sessions().store().SetRetained(retained, shared_payload, ticket);
+    sessions().store().SetRetained(for_store(), shared_payload, ticket);
     return;
   }
   if (publish.retain) {
-    sessions().store().SetRetained(retained, shared_payload, {connection().handle(), 0});
+    sessions().store().SetRetained(for_store(), shared_payload, {connection().handle(), 0});
   }
   if (unanswered() != nullptr && unanswered()->unmatched()) {
     entry.state = State::kDeferred;

@@ -256,8 +256,9 @@ void Publisher::PickElsewhere(const Publication& publication, std::span<const ro
   }
 }
 
-void Publisher::Collect(const routing::MatchedSlot& matched, const Publication& publication,
-                        const Reached* reached) {
+[[gnu::always_inline]] inline void Publisher::Collect(const routing::MatchedSlot& matched,
+                                                      const Publication& publication,
+                                                      const Reached* reached) {
   if (!matched.shared()) {
     for (const routing::Destination destination : matched.destinations()) {
       if (reached != nullptr && IsReached(*reached, destination)) continue;
@@ -297,8 +298,9 @@ std::optional<routing::PickedMember> Publisher::PickMember(routing::SharedPicker
 }
 
 template <typename Counts>
-void Publisher::CollectMember(const routing::MatchedSlot& matched, const Publication& publication,
-                              const Counts& counts) {
+[[gnu::noinline]] void Publisher::CollectMember(const routing::MatchedSlot& matched,
+                                                const Publication& publication,
+                                                const Counts& counts) {
   const auto is_unrestricted = [&counts](const routing::SharedDestination& member) {
     return member.scopes.empty() && member.total != 0 && counts(member.destination);
   };
@@ -312,7 +314,7 @@ void Publisher::CollectMember(const routing::MatchedSlot& matched, const Publica
   if (member) Add(member->destination, Picked(matched.slot(), *member));
 }
 
-std::size_t Publisher::PlaceTarget(routing::Destination destination) {
+[[gnu::always_inline]] inline std::size_t Publisher::PlaceTarget(routing::Destination destination) {
   constexpr auto kShard = routing::Destination::Kind::kShard;
   if (destination.kind() != kShard) {
     std::size_t at = 0;
@@ -329,7 +331,7 @@ std::size_t Publisher::PlaceTarget(routing::Destination destination) {
   return at;
 }
 
-void Publisher::Add(routing::Destination destination, SlotPick slot) {
+[[gnu::always_inline]] inline void Publisher::Add(routing::Destination destination, SlotPick slot) {
   if (const std::size_t at = PlaceTarget(destination); at < used_) {
     // A section of the store is one, whatever filters call it; the greatest of its names says the
     // most.
@@ -354,38 +356,40 @@ void Publisher::TellGroups(Target& catch_all) const {
   }
 }
 
+[[gnu::noinline]] bool Publisher::SendElsewhere(Publication& publication, Target& target,
+                                                Ticket ticket) {
+  const mqtt::MessageView& message = publication.message();
+  const SharedBytes none;
+  const SharedBytes& payload =
+      message.payload.size() > mqtt::kInlinePayloadMax ? publication.shared_payload() : none;
+  if (target.destination.kind() == routing::Destination::Kind::kShard &&
+      IsCatchAll(target.destination)) {
+    TellGroups(target);
+  }
+  if (IsHandedOff(target.destination, message.qos, ticket)) {
+    if (!outbox_.Append(target.destination, message, payload, publication.origin(), target.slots,
+                        index_.Now())) {
+      Drop(DropReason::kHandoffFull, publication);
+    }
+    return false;
+  }
+  store_->Publish(target.destination, message, payload, publication.origin(), target.slots, stamp_,
+                  ticket);
+  return ticket.number != 0;
+}
+
 Publisher::Outcome Publisher::HandOver(Publication& publication, Ticket ticket) {
   Outcome outcome{0, true};
-  const mqtt::MessageView& message = publication.message();
-  const bool large = message.payload.size() > mqtt::kInlinePayloadMax;
-  const SharedBytes none;
-  for (std::size_t i = 0; i < used_; ++i) {
-    Target& target = targets_[i];
-    const SharedBytes& payload = large ? publication.shared_payload() : none;
-    if (target.destination == self_) continue;
-    if (target.destination.kind() == routing::Destination::Kind::kShard &&
-        IsCatchAll(target.destination)) {
-      TellGroups(target);
-    }
-    if (IsHandedOff(target.destination, message.qos, ticket)) {
-      if (!outbox_.Append(target.destination, message, payload, publication.origin(), target.slots,
-                          index_.Now())) {
-        Drop(DropReason::kHandoffFull, publication);
-      }
-      continue;
-    }
-    store_->Publish(target.destination, message, payload, publication.origin(), target.slots,
-                    stamp_, ticket);
-    if (ticket.number != 0) ++outcome.awaited;
-  }
-  // Last: delivering here may run into things that publish (it does not today), and the lists of
-  // targets are this message's until then.
-  for (std::size_t i = 0; i < used_; ++i) {
-    if (targets_[i].destination == self_) {
-      subscribers_->Deliver(publication, targets_[i].slots, index_.Now());
-      break;
+  const Target* own = nullptr;
+  for (Target& target : std::span(targets_).first(used_)) {
+    if (target.destination == self_) {
+      own = &target;
+    } else if (SendElsewhere(publication, target, ticket)) {
+      ++outcome.awaited;
     }
   }
+  // Last, because a delivery that published a message would overwrite the targets.
+  if (own != nullptr) subscribers_->Deliver(publication, own->slots, index_.Now());
   return outcome;
 }
 

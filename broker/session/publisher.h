@@ -157,6 +157,8 @@ class Publisher {
   [[nodiscard]] std::size_t PlaceTarget(routing::Destination destination);
   void Add(routing::Destination destination, SlotPick slot);
   Outcome HandOver(Publication& publication, Ticket ticket);
+  // Returns whether an answer will come.
+  bool SendElsewhere(Publication& publication, Target& target, Ticket ticket);
   void TellMatched(const Publication& publication);
   void Drop(DropReason reason, const Publication& publication);
 

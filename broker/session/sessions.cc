@@ -399,7 +399,23 @@ bool Sessions::OnTurn(std::uint64_t now) {
   return overloaded_ || more_to_check || more_to_enforce || more_to_refresh || picks_again;
 }
 
+bool Sessions::DiskRejects(std::string_view topic, std::uint64_t bytes, bool retain) {
+  if (bytes != 0 && MayOverrunDisk(bytes + unanswered_.payload_bytes)) {
+    bytes += environment_.disk->WeighUnanswered(unanswered_.payload_bytes);
+    bytes *= std::max<std::size_t>(publisher().CountShards(topic), 1);
+  }
+  return environment_.disk->Rejects(bytes, retain);
+}
+
+void Sessions::ObserveLateAcks(bool durable) noexcept {
+  LateAcks& acks = late_acks_[durable ? 1 : 0];
+  if (acks.count == 0) return;
+  Histogram& seconds = durable ? counters_.publish_ack_durable : counters_.publish_ack_direct;
+  seconds.Observe(static_cast<double>(acks.elapsed_ns) * 1e-9, std::exchange(acks.count, 0));
+}
+
 void Sessions::AfterTurn(std::uint64_t turn_ns) {
+  for (const bool durable : {false, true}) ObserveLateAcks(durable);
   if (acks_of_turn_ == 0) return;
   // Read, answered and written in one turn: its length is the upper bound of all their times.
   counters_.publish_ack_direct.Observe(static_cast<double>(turn_ns) * 1e-9,

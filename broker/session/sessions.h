@@ -7,6 +7,7 @@
 // counters().
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -231,8 +232,11 @@ class Sessions final : public net::HandlerFactory,
       ++acks_of_turn_;
       return;
     }
-    Histogram& seconds = durable ? counters_.publish_ack_durable : counters_.publish_ack_direct;
-    seconds.Observe(static_cast<double>(now_ns() - since_ns) * 1e-9);
+    // Publishes that arrived together are mostly answered together.
+    LateAcks& acks = late_acks_[durable ? 1 : 0];
+    const std::uint64_t elapsed_ns = now_ns() - since_ns;
+    if (acks.elapsed_ns != elapsed_ns) ObserveLateAcks(durable);
+    acks = {elapsed_ns, acks.count + 1};
   }
 
   void Arm(net::Timer& timer, std::uint64_t due_ms) noexcept {
@@ -276,11 +280,11 @@ class Sessions final : public net::HandlerFactory,
     return environment_.disk != nullptr && environment_.disk->any_full();
   }
   [[nodiscard]] bool LacksDiskSpace(std::string_view topic, std::uint64_t bytes, bool retain) {
-    if (bytes != 0 && MayOverrunDisk(bytes + unanswered_.payload_bytes)) [[unlikely]] {
-      bytes += environment_.disk->WeighUnanswered(unanswered_.payload_bytes);
-      bytes *= std::max<std::size_t>(publisher().CountShards(topic), 1);
-    }
-    return environment_.disk != nullptr && environment_.disk->Rejects(bytes, retain);
+    const admission::DiskGauge* const disk = environment_.disk;
+    if (disk == nullptr) return false;
+    if (!disk->any_full() && !disk->MayOverrun(bytes + unanswered_.payload_bytes)) [[likely]]
+      return false;
+    return DiskRejects(topic, bytes, retain);
   }
   [[nodiscard]] bool MayOverrunDisk(std::uint64_t payload_bytes) const noexcept {
     return environment_.disk != nullptr && environment_.disk->MayOverrun(payload_bytes);
@@ -331,6 +335,9 @@ class Sessions final : public net::HandlerFactory,
   }
 
  private:
+  [[gnu::cold, nodiscard]] bool DiskRejects(std::string_view topic, std::uint64_t bytes,
+                                            bool retain);
+  void ObserveLateAcks(bool durable) noexcept;
   bool OnTurn(std::uint64_t now_ms) override;
   void AfterTurn(std::uint64_t turn_ns) override;
   void BeforeSleep() override;
@@ -383,7 +390,12 @@ class Sessions final : public net::HandlerFactory,
   ClientHistory history_{environment_.history_clients};
   log::LineLimit connect_lines_;
   log::LineLimit end_lines_;
-  net::Timer suppressed_timer_;         // tells what a flood of ends has left untold
+  net::Timer suppressed_timer_;  // tells what a flood of ends has left untold
+  struct LateAcks {
+    std::uint64_t elapsed_ns = 0;
+    std::uint64_t count = 0;
+  };
+  std::array<LateAcks, 2> late_acks_;   // not yet in the histograms; the second is for durable ones
   std::uint32_t acks_of_turn_ = 0;      // of publishes that came in the same turn
   std::size_t still_known_ = SIZE_MAX;  // clients from here on are to be asked about after a reload
   std::size_t next_to_enforce_ = 0;     // slot of the next client; see EnforceAccounts()

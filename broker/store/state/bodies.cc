@@ -18,6 +18,12 @@ std::string MakeBodyKey(std::uint64_t first, std::uint64_t second) {
   return key;
 }
 
+// Out of line, because every log entry asks and few free a body.
+[[gnu::noinline]] void MoveToEnd(std::vector<BodyId>& from, std::vector<BodyId>& to) {
+  to.insert(to.end(), from.begin(), from.end());
+  from.clear();
+}
+
 // Heads sort before all chunks, so a start reads them without reading a chunk.
 std::string MakeHeadKey(BodyId id) {
   return MakeBodyKey(0, id);
@@ -157,9 +163,7 @@ void Bodies::BorrowPayload(BodyId id, const SharedBytes& guess) {
 }
 
 void Bodies::TakeFreed(std::vector<BodyId>& freed) {
-  if (freed_.empty()) return;
-  freed.insert(freed.end(), freed_.begin(), freed_.end());
-  freed_.clear();
+  if (!freed_.empty()) MoveToEnd(freed_, freed);
 }
 
 void Bodies::MarkChanged(Map::iterator at) {
