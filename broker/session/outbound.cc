@@ -134,12 +134,13 @@ void Outbound::Deliver(Publication& publication, const Grant& grant) {
   if (grant.held) return Enqueue(publication, grant);
   if (grant.patient) NoteReplayBacklog();
   if (grant.qos == QoS::k0 && !grant.patient) {
-    if (blocked() || qos0_waits()) {
-      if (CanQueueQos0(publication.message().topic)) return Enqueue(publication, grant);
-      Drop(WhyQos0IsDropped(), publication.message(), publisher);
-      return;
-    }
-  } else if (has_backlog() || !WindowHasRoom() || blocked()) {
+    const bool waits = blocked() || qos0_waits();
+    if ((waits || is_shedding()) && !AdmitQos0(publication.message().topic, waits))
+      return Drop(WhyQos0IsDropped(), publication.message(), publisher);
+    if (waits) return Enqueue(publication, grant);
+    return Write(publication, QoS::k0, false, grant.retain, 0, grant.subscription_identifiers);
+  }
+  if (has_backlog() || !WindowHasRoom() || blocked()) {
     state().window.OnBacklog();
     Enqueue(publication, grant);
     return;
@@ -171,7 +172,7 @@ void Outbound::Resume(const Delivery& delivery) {
   const bool waits = blocked() || !idle() || lacks_room;
   const bool live_qos0 = delivery.qos == QoS::k0 && delivery.sequence == 0;
   if ((delivery.retain && !live_qos0) || lacks_room) state().replay_backlog = true;
-  if (waits && live_qos0 && !CanQueueQos0(view.topic)) {
+  if (live_qos0 && (waits || is_shedding()) && !AdmitQos0(view.topic, waits)) {
     Drop(WhyQos0IsDropped(), view);
     return;
   }
@@ -510,6 +511,7 @@ void Outbound::ReportLost() {
 
 Forecast Outbound::ForecastDelivery(QoS qos, std::string_view topic) const {
   if (qos == QoS::k0) {
+    if (IsShed(topic)) return Forecast::kSlowSubscriber;
     if (!blocked() && !qos0_waits()) return Forecast::kSent;
     return CanQueueQos0(topic) ? Forecast::kQueued : Forecast::kSlowSubscriber;
   }

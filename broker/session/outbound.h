@@ -25,6 +25,7 @@
 #include "broker/session/mount.h"
 #include "broker/session/negotiation.h"
 #include "broker/session/publication.h"
+#include "broker/session/qos0_shedding.h"
 #include "broker/session/send_window.h"
 #include "broker/session/stream_subscriptions.h"
 #include "broker/session/topic_aliases.h"
@@ -197,6 +198,7 @@ class Outbound {
     std::vector<InflightOwed> owed;
     std::unique_ptr<SubscriberDrops> drops;
     std::unique_ptr<StreamSubscriptions> streams;
+    std::unique_ptr<Qos0Shedding> shedding;
     std::uint64_t queued_bytes = 0;
     std::uint64_t sent_up_to = 0;
     std::uint64_t progress_ms = 0;
@@ -224,6 +226,12 @@ class Outbound {
   [[nodiscard]] bool qos0_waits() const noexcept {
     return state_ != nullptr && state_->waiting_qos0 > 0;
   }
+  [[nodiscard]] bool is_shedding() const noexcept {
+    return state_ != nullptr && state_->shedding != nullptr;
+  }
+  // Whether a live message may be written, or queued if it `waits` (outbound_tenants.cc).
+  [[nodiscard]] bool AdmitQos0(std::string_view topic, bool waits);
+  [[nodiscard]] bool IsShed(std::string_view topic) const;
   [[nodiscard]] bool CanQueueQos0(std::string_view topic) const noexcept;
   [[nodiscard]] std::optional<std::size_t> FindWaitingQos0() const;
   void NoteReplayBacklog();

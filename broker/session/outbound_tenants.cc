@@ -8,6 +8,8 @@
 namespace tern::session {
 namespace {
 
+constexpr std::uint64_t kFloodBytesMin = std::uint64_t{256} << 10;
+
 // Estimates the sum over a long list from evenly spaced items, which change with `seed`.
 std::uint64_t SumSamples(const auto& items, std::uint64_t seed, const auto& measure) {
   const std::size_t step = items.size() / 32 + 1;
@@ -45,6 +47,31 @@ ClientMemory Outbound::MeasureMemory() {
 std::string_view Outbound::FindPayer(std::string_view topic) const {
   if (mount_ != nullptr || !sessions_.uses_tenants()) return {};
   return tenancy::SplitTopic(topic).tenant;
+}
+
+bool Outbound::IsShed(std::string_view topic) const {
+  return is_shedding() && !state_->shedding->IsOver(sessions_.now_ms()) &&
+         state_->shedding->Contains(FindPayer(topic));
+}
+
+bool Outbound::AdmitQos0(std::string_view topic, bool waits) {
+  const bool has_room = !waits || CanQueueQos0(topic);
+  if (state_ == nullptr || (has_room && !is_shedding())) return has_room;
+  const std::uint64_t now_ms = sessions_.now_ms();
+  std::unique_ptr<Qos0Shedding>& shedding = state_->shedding;
+  if (shedding != nullptr && shedding->IsOver(now_ms)) shedding.reset();
+  const std::string_view payer = FindPayer(topic);
+  const bool is_window_busy = 2 * (outstanding() + queued() - state_->waiting_qos0) >= window_;
+  // A small tenant can also lack room, when others have used up the memory for bursts.
+  const tenancy::Amount own = CountQueued(payer, /*is_live_qos0=*/true);
+  if (!has_room && is_window_busy && !payer.empty() &&
+      (own.bytes >= kFloodBytesMin || own.messages >= sessions_.settings().max_queued_messages)) {
+    if (shedding == nullptr) shedding = std::make_unique<Qos0Shedding>(now_ms);
+    shedding->Add(payer);
+  }
+  if (shedding == nullptr) return has_room;
+  shedding->Update(state_->inflight, is_window_busy, qos0_waits(), now_ms);
+  return has_room && !shedding->Contains(payer);
 }
 
 std::string_view Outbound::CountForTenant(const Queued& queued, const tenancy::Amount& change) {

@@ -241,6 +241,14 @@ void Peer::GoOnReading() {
   rig_.Settle();
 }
 
+void Peer::ReadAtMost(std::size_t bytes) {
+  const std::size_t before = input_.size();
+  input_.resize(before + bytes);
+  const ssize_t n = ::recv(fd_, input_.data() + before, bytes, MSG_DONTWAIT);
+  input_.resize(before + static_cast<std::size_t>(std::max<ssize_t>(n, 0)));
+  rig_.Settle();
+}
+
 void Peer::Close() {
   if (fd_ < 0) return;
   ::close(fd_);

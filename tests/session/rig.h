@@ -80,6 +80,8 @@ class Peer {
   // Does not read any more; what is sent to this peer piles up in the broker.
   void StopReading() { reading_ = false; }
   void GoOnReading();
+  // For a slow reader, after StopReading().
+  void ReadAtMost(std::size_t bytes);
   // Breaks the connection off without a DISCONNECT.
   void Close();
   // The broker has closed the connection (and everything it sent is read).

@@ -379,6 +379,54 @@ TEST_F(TenantShares, EachTenantHasTheLimitsOfQos0ToItself) {
   }
 }
 
+TEST_F(TenantShares, AFloodOfQos0TakesTurnsWithTheQos1OfOthers) {
+  options_.settings.max_queued_messages = 100;
+  const std::string payload(10'000, 'x');
+  for (const bool is_durable : {false, true}) {
+    Start();
+    Peer& backend = Join("", "backend", "$tenant/+/t/#", is_durable);
+    backend.StopReading();
+    Peer& loud = Join("loud", "flood");
+    Peer& quiet = Join("quiet", "device");
+    int waiting = 0;
+    int flood_received = 0;
+    // The back end reads half as fast as the flood comes.
+    for (int step = 0; step < 250; ++step) {
+      for (int i = 0; i < 20; ++i) loud.Publish("t/flood", payload);
+      if (step % 5 == 0) {
+        quiet.Publish("t/value", "x", QoS::k1);
+        ASSERT_LE(++waiting, 12) << step;
+      }
+      backend.ReadAtMost(10 * payload.size());
+      const std::vector<Received> received = backend.TakePublishes();
+      for (const Received& each : received) each.qos == QoS::k0 ? ++flood_received : --waiting;
+      backend.Acknowledge(received);
+      Pass(1);
+    }
+    EXPECT_GT(flood_received, 250 * 10 / 3);
+
+    backend.GoOnReading();
+    std::ignore = Drain(backend);
+    Pass(41);
+    loud.Publish("t/later", "x");
+    EXPECT_THAT(Drain(backend), ElementsAre("$tenant/loud/t/later"));
+  }
+}
+
+TEST_F(TenantShares, Qos0ThatOverflowsAndHoldsUpNothingIsTakenAgainAtOnce) {
+  options_.settings.max_queued_messages = 10;
+  Start();
+  Peer& backend = Join("", "backend", "$tenant/+/t/#");
+  backend.StopReading();
+  Peer& loud = Join("loud", "flood");
+  for (int i = 0; i < 100; ++i) loud.Publish("t/flood", std::string(50'000, 'x'));
+  EXPECT_GT(rig_->Dropped(DropReason::kSlowSubscriber), 0U);
+  backend.GoOnReading();
+  std::ignore = Drain(backend);
+  loud.Publish("t/later", "x");
+  EXPECT_THAT(Drain(backend), SizeIs(1));
+}
+
 TEST_F(TenantShares, AGlobalQueueRefusesOnlyTheTenantThatFillsItEvenByABurst) {
   Start();
   DefineGlobal(/*is_queue=*/true);
