@@ -64,7 +64,10 @@ std::string QuotaState::DescribeOtherQuotas() const {
     if (!is_reached[quota]) continue;
     text.append(text.empty() ? "" : "; and ").append(tenancy::kQuotaKeys[quota]);
     text.append(" (").append(std::to_string(used[quota])).append(" of ");
-    text.append(std::to_string(limits[quota])).append("), so ").append(kEffects[quota]);
+    text.append(std::to_string(limits[quota])).append("), so ");
+    const bool is_only_near =
+        quota >= tenancy::kCountQuotas && usage.totals[tenancy::figure::kPaused] == 0;
+    text.append(is_only_near ? "it has little room for a higher rate" : kEffects[quota]);
   }
   return text;
 }
