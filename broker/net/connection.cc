@@ -1,6 +1,10 @@
 // Output, pausing and closing of a connection; its input side is in connection_input.cc.
 #include "broker/net/connection.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -55,6 +59,13 @@ bool Connection::IsRevoked() const {
   if (facts_ == nullptr || facts_->certificate == nullptr || listener() == nullptr) return false;
   return std::ranges::any_of(listener()->options().layers,
                              [this](const PipeLayer* layer) { return layer->IsRevoked(*pipe_); });
+}
+
+void Connection::KeepSocketBacklogShort() {
+  constexpr int kUnsentBytesMax = 128 << 10;
+  // It fails on a Unix socket, whose buffer is small anyway.
+  ::setsockopt(pipe_->fd(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kUnsentBytesMax,
+               sizeof(kUnsentBytesMax));
 }
 
 void Connection::AppendShared(SharedBytes bytes) {

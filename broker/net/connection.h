@@ -96,6 +96,9 @@ class Connection {
   }
   // Above the high-water mark: do not add what can wait; OnDrained() follows.
   [[nodiscard]] bool congested() const noexcept { return (state_ & kCongested) != 0; }
+  // From now on the socket takes little more than it can send at once, so that a backlog waits
+  // where its order can still be chosen.
+  void KeepSocketBacklogShort();
 
   // Input. Reading stops at once and leaves the rest to TCP's own window; a cause counts once.
   void PauseReading(PauseCause cause);

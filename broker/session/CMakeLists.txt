@@ -39,6 +39,7 @@ tern_library(tern_session
     outbox.cc
     presence.cc
     publisher.cc
+    qos0_turns.cc
     rate_limit.cc
     send_window.cc
     sessions.cc

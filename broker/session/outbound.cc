@@ -131,13 +131,16 @@ void Outbound::Deliver(Publication& publication, const Grant& grant) {
   if (grant.patient && HasForbiddenCharacter(publication.message(), sessions_)) {
     return Drop(DropReason::kControlCharacter, publication.message(), publisher);
   }
+  if (holds_qos0() && (grant.held || grant.patient || (grant.retain && grant.qos != QoS::k0)))
+    ReleaseQos0();
   if (grant.held) return Enqueue(publication, grant);
   if (grant.patient) NoteReplayBacklog();
   if (grant.qos == QoS::k0 && !grant.patient) {
-    const bool waits = blocked() || qos0_waits();
-    if ((waits || is_shedding()) && !AdmitQos0(publication.message().topic, waits))
+    if (state_ != nullptr && sessions_.uses_tenants()) PaceQos0();
+    if (blocked() || qos0_waits() || holds_qos0()) {
+      if (CanQueueQos0(publication.message().topic)) return Enqueue(publication, grant);
       return Drop(WhyQos0IsDropped(), publication.message(), publisher);
-    if (waits) return Enqueue(publication, grant);
+    }
     return Write(publication, QoS::k0, false, grant.retain, 0, grant.subscription_identifiers);
   }
   if (has_backlog() || !WindowHasRoom() || blocked()) {
@@ -168,11 +171,14 @@ void Outbound::Resume(const Delivery& delivery) {
     }
     return;
   }
-  const bool lacks_room = delivery.qos != QoS::k0 && !WindowHasRoom();
-  const bool waits = blocked() || !idle() || lacks_room;
   const bool live_qos0 = delivery.qos == QoS::k0 && delivery.sequence == 0;
+  if (live_qos0 && state_ != nullptr && sessions_.uses_tenants()) PaceQos0();
+  if (delivery.retain && !live_qos0) ReleaseQos0();
+  const bool lacks_room = delivery.qos != QoS::k0 && !WindowHasRoom();
+  const bool is_held = live_qos0 && holds_qos0();
+  const bool waits = blocked() || has_backlog() || lacks_room || is_held;
   if ((delivery.retain && !live_qos0) || lacks_room) state().replay_backlog = true;
-  if (live_qos0 && (waits || is_shedding()) && !AdmitQos0(view.topic, waits)) {
+  if (waits && live_qos0 && !CanQueueQos0(view.topic)) {
     Drop(WhyQos0IsDropped(), view);
     return;
   }
@@ -187,7 +193,7 @@ void Outbound::Resume(const Delivery& delivery) {
     queued.duplicate = delivery.duplicate;
     if (live_qos0) queued.expires_at_ms = GetExpiryTime(view, sessions_.now_ms());
     queued.live_qos0 = live_qos0;
-    Push(std::move(queued));
+    Push(std::move(queued), is_held);
     return;
   }
   WriteDurable(publication, delivery.sequence, delivery.qos, delivery.duplicate, delivery.retain,
@@ -211,7 +217,7 @@ void Outbound::Resume(const Delivery& delivery) {
 }
 
 void Outbound::Release(std::uint64_t sequence) {
-  if (idle() || sequence <= sent_up_to()) return WriteRelease(sequence);
+  if (!has_backlog() || sequence <= sent_up_to()) return WriteRelease(sequence);
   // It enters the window after the earlier deliveries.
   Queued queued;
   queued.message = state_->queue->back().message;
@@ -511,8 +517,7 @@ void Outbound::ReportLost() {
 
 Forecast Outbound::ForecastDelivery(QoS qos, std::string_view topic) const {
   if (qos == QoS::k0) {
-    if (IsShed(topic)) return Forecast::kSlowSubscriber;
-    if (!blocked() && !qos0_waits()) return Forecast::kSent;
+    if (!blocked() && !qos0_waits() && !holds_qos0()) return Forecast::kSent;
     return CanQueueQos0(topic) ? Forecast::kQueued : Forecast::kSlowSubscriber;
   }
   if (!has_backlog() && WindowHasRoom() && !blocked()) return Forecast::kSent;
@@ -543,13 +548,10 @@ void Outbound::Enqueue(Publication& publication, const Grant& grant) {
   queued.retain = grant.retain;
   queued.live_qos0 = live_qos0;
   queued.expires_at_ms = GetExpiryTime(publication.message(), sessions_.now_ms());
-  Push(std::move(queued), grant.patient ? held() : 0);
-  if (!grant.held) return;
-  ++state_->held;
-  state_->held_bytes += static_cast<std::uint32_t>(message->cost());
+  Push(std::move(queued), grant.held || (live_qos0 && holds_qos0()));
 }
 
-void Outbound::Push(Queued queued, std::size_t ahead_of) {
+void Outbound::Push(Queued queued, bool is_held) {
   const std::size_t cost = queued.message->cost();
   state().queued_bytes += cost;
   state_->first_expiry_ms = std::min(state_->first_expiry_ms, queued.expires_at_ms);
@@ -565,8 +567,12 @@ void Outbound::Push(Queued queued, std::size_t ahead_of) {
   if (sessions_.tracer().on() && !queued.is_release) [[unlikely]]
     Trace(TraceStep::kQueued, queued);
   auto& queue = *state_->queue;
-  if (ahead_of == 0) return queue.push_back(std::move(queued));
-  queue.insert(queue.end() - static_cast<std::ptrdiff_t>(ahead_of), std::move(queued));
+  if (is_held) {
+    ++state_->held;
+    state_->held_bytes += static_cast<std::uint32_t>(cost);
+  }
+  if (is_held || held() == 0) return queue.push_back(std::move(queued));
+  queue.insert(queue.end() - static_cast<std::ptrdiff_t>(held()), std::move(queued));
 }
 
 Outbound::Queued Outbound::Pop(std::size_t position, tenancy::Departure departure) {
@@ -685,6 +691,10 @@ void Outbound::Finish(std::uint64_t sequence, Reason reason) {
     ForgetOwed(sequence);
   }
   if (!idle()) Pump();
+  if (state_->pacer != nullptr) [[unlikely]] {
+    state_->pacer->turns.OnAcknowledged(sessions_.now_ms());
+    PaceQos0();
+  }
 }
 
 }  // namespace tern::session

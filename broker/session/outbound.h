@@ -17,6 +17,7 @@
 #include "broker/auth/gate.h"
 #include "broker/mqtt/packets.h"
 #include "broker/net/connection.h"
+#include "broker/net/timer_wheel.h"
 #include "broker/session/client_facts.h"
 #include "broker/session/counters.h"
 #include "broker/session/inflight.h"
@@ -25,7 +26,7 @@
 #include "broker/session/mount.h"
 #include "broker/session/negotiation.h"
 #include "broker/session/publication.h"
-#include "broker/session/qos0_shedding.h"
+#include "broker/session/qos0_turns.h"
 #include "broker/session/send_window.h"
 #include "broker/session/stream_subscriptions.h"
 #include "broker/session/topic_aliases.h"
@@ -187,6 +188,15 @@ class Outbound {
     Owed owed;  // without a message once it is acknowledged
     std::uint64_t expires_at_ms;
   };
+  // Of a global client that gets QoS 0 while its window is busy.
+  struct Pacer final : net::TimerOwner {
+    explicit Pacer(Outbound& owner) : outbound(owner) {}
+    void OnTimer(net::Timer& /*timer*/, std::uint64_t /*now_ms*/) override { outbound.PaceQos0(); }
+
+    Outbound& outbound;
+    Qos0Turns turns;
+    net::Timer timer{*this};
+  };
   // What a client does not need that is sent QoS 0 only and takes it at once.
   struct State {
     State(PacketIdRange range, std::uint16_t initial_window)
@@ -198,7 +208,7 @@ class Outbound {
     std::vector<InflightOwed> owed;
     std::unique_ptr<SubscriberDrops> drops;
     std::unique_ptr<StreamSubscriptions> streams;
-    std::unique_ptr<Qos0Shedding> shedding;
+    std::unique_ptr<Pacer> pacer;
     std::uint64_t queued_bytes = 0;
     std::uint64_t sent_up_to = 0;
     std::uint64_t progress_ms = 0;
@@ -226,12 +236,15 @@ class Outbound {
   [[nodiscard]] bool qos0_waits() const noexcept {
     return state_ != nullptr && state_->waiting_qos0 > 0;
   }
-  [[nodiscard]] bool is_shedding() const noexcept {
-    return state_ != nullptr && state_->shedding != nullptr;
+  // It is among the held messages, which QoS 1 and 2 pass (outbound_tenants.cc).
+  [[nodiscard]] bool holds_qos0() const noexcept {
+    return state_ != nullptr && state_->pacer != nullptr && state_->pacer->turns.holds_qos0();
   }
-  // Whether a live message may be written, or queued if it `waits` (outbound_tenants.cc).
-  [[nodiscard]] bool AdmitQos0(std::string_view topic, bool waits);
-  [[nodiscard]] bool IsShed(std::string_view topic) const;
+  // Begins or ends a turn of QoS 1 and 2, if that is due. Requires the State.
+  void PaceQos0();
+  [[nodiscard]] bool HoldWaitingQos0();
+  // Before a retained value, which must not pass older ones, or the hold of a replay.
+  void ReleaseQos0();
   [[nodiscard]] bool CanQueueQos0(std::string_view topic) const noexcept;
   [[nodiscard]] std::optional<std::size_t> FindWaitingQos0() const;
   void NoteReplayBacklog();
@@ -253,8 +266,8 @@ class Outbound {
   void Write(Publication& publication, mqtt::QoS qos, bool duplicate, bool retain,
              mqtt::PacketId packet_id, std::span<const std::uint32_t> identifiers);
   void Enqueue(Publication& publication, const Grant& grant);
-  // `ahead_of`: how many messages at the back of the queue stay behind it.
-  void Push(Queued queued, std::size_t ahead_of = 0);
+  // Held messages stay behind one that is not.
+  void Push(Queued queued, bool is_held = false);
   Queued Pop(std::size_t position, tenancy::Departure departure);
   void Uncount(const Queued& queued, tenancy::Departure departure);
   [[nodiscard]] bool IsQueueFull(std::string_view payer, std::size_t cost) const;

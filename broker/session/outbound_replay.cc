@@ -10,6 +10,7 @@
 namespace tern::session {
 
 bool Outbound::CanHold(std::size_t cost) const noexcept {
+  if (holds_qos0()) return true;  // What is held now is released first.
   // Half of the queue stays free for the replay.
   const config::Mqtt& settings = sessions_.settings();
   const auto messages_max =
@@ -33,6 +34,7 @@ bool Outbound::WantsReplayPage() const noexcept {
 }
 
 void Outbound::OnDrained() {
+  if (qos0_waits() && sessions_.uses_tenants()) PaceQos0();
   Pump();
   if (state_ != nullptr && !has_backlog() && !connection_.congested()) {
     state_->replay_backlog = false;

@@ -8,8 +8,6 @@
 namespace tern::session {
 namespace {
 
-constexpr std::uint64_t kFloodBytesMin = std::uint64_t{256} << 10;
-
 // Estimates the sum over a long list from evenly spaced items, which change with `seed`.
 std::uint64_t SumSamples(const auto& items, std::uint64_t seed, const auto& measure) {
   const std::size_t step = items.size() / 32 + 1;
@@ -49,29 +47,41 @@ std::string_view Outbound::FindPayer(std::string_view topic) const {
   return tenancy::SplitTopic(topic).tenant;
 }
 
-bool Outbound::IsShed(std::string_view topic) const {
-  return is_shedding() && !state_->shedding->IsOver(sessions_.now_ms()) &&
-         state_->shedding->Contains(FindPayer(topic));
+void Outbound::PaceQos0() {
+  const std::uint32_t in_flight = state_->inflight.outstanding();
+  const bool is_busy = 2 * (in_flight + queued() - state_->waiting_qos0) >= window_;
+  if (state_->pacer == nullptr) {
+    // A bridge would drop QoS 0 instead of holding it.
+    if (!is_busy || mount_ != nullptr || is_own_bridge_) return;
+    state_->pacer = std::make_unique<Pacer>(*this);
+  }
+  Qos0Turns& turns = state_->pacer->turns;
+  const bool was_holding = turns.holds_qos0();
+  turns.Update(in_flight, is_busy, sessions_.now_ms());
+  if (!turns.holds_qos0()) {
+    if (was_holding) ReleaseHeld();
+    return;
+  }
+  if (!was_holding && !HoldWaitingQos0()) return turns.EndTurn();
+  sessions_.Arm(state_->pacer->timer, turns.GetDeadlineMs());
 }
 
-bool Outbound::AdmitQos0(std::string_view topic, bool waits) {
-  const bool has_room = !waits || CanQueueQos0(topic);
-  if (state_ == nullptr || (has_room && !is_shedding())) return has_room;
-  const std::uint64_t now_ms = sessions_.now_ms();
-  std::unique_ptr<Qos0Shedding>& shedding = state_->shedding;
-  if (shedding != nullptr && shedding->IsOver(now_ms)) shedding.reset();
-  const std::string_view payer = FindPayer(topic);
-  const bool is_window_busy = 2 * (outstanding() + queued() - state_->waiting_qos0) >= window_;
-  // A small tenant can also lack room, when others have used up the memory for bursts.
-  const tenancy::Amount own = CountQueued(payer, /*is_live_qos0=*/true);
-  if (!has_room && is_window_busy && !payer.empty() &&
-      (own.bytes >= kFloodBytesMin || own.messages >= sessions_.settings().max_queued_messages)) {
-    if (shedding == nullptr) shedding = std::make_unique<Qos0Shedding>(now_ms);
-    shedding->Add(payer);
-  }
-  if (shedding == nullptr) return has_room;
-  shedding->Update(state_->inflight, is_window_busy, qos0_waits(), now_ms);
-  return has_room && !shedding->Contains(payer);
+bool Outbound::HoldWaitingQos0() {
+  const auto may_pass = [](const Queued& queued) { return !queued.live_qos0; };
+  const auto is_retained = [](const Queued& queued) { return queued.retain && !queued.live_qos0; };
+  if (held() > 0 || (!idle() && std::ranges::any_of(*state_->queue, is_retained))) return false;
+  // What the socket has taken cannot be passed.
+  connection_.KeepSocketBacklogShort();
+  if (idle()) return true;
+  std::stable_partition(state_->queue->begin(), state_->queue->end(), may_pass);
+  state_->held = state_->waiting_qos0;
+  return true;
+}
+
+void Outbound::ReleaseQos0() {
+  if (!holds_qos0()) return;
+  state_->pacer->turns.EndTurn();
+  ReleaseHeld();
 }
 
 std::string_view Outbound::CountForTenant(const Queued& queued, const tenancy::Amount& change) {

@@ -7,5 +7,6 @@ tern_test(quotas
     client_quotas_test.cc
     fair_backlog_test.cc
     ledger_test.cc
+    qos0_turns_test.cc
     shares_test.cc
     tenant_counts_test.cc)

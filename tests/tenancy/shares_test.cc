@@ -379,52 +379,68 @@ TEST_F(TenantShares, EachTenantHasTheLimitsOfQos0ToItself) {
   }
 }
 
-TEST_F(TenantShares, AFloodOfQos0TakesTurnsWithTheQos1OfOthers) {
-  options_.settings.max_queued_messages = 100;
+TEST_F(TenantShares, ABacklogOfQos0TakesTurnsWithTheQos1OfOthers) {
+  options_.settings.max_queued_messages = 400;
   const std::string payload(10'000, 'x');
-  for (const bool is_durable : {false, true}) {
+  // In each step the back end reads ten such messages. It starts late, so that they back up.
+  for (const auto& [is_durable, per_step] : {std::pair{false, 7}, {true, 7}, {false, 20}}) {
     Start();
     Peer& backend = Join("", "backend", "$tenant/+/t/#", is_durable);
     backend.StopReading();
     Peer& loud = Join("loud", "flood");
     Peer& quiet = Join("quiet", "device");
     int waiting = 0;
-    int flood_received = 0;
-    // The back end reads half as fast as the flood comes.
-    for (int step = 0; step < 250; ++step) {
-      for (int i = 0; i < 20; ++i) loud.Publish("t/flood", payload);
-      if (step % 5 == 0) {
-        quiet.Publish("t/value", "x", QoS::k1);
-        ASSERT_LE(++waiting, 12) << step;
-      }
-      backend.ReadAtMost(10 * payload.size());
+    int sent = 0;
+    std::vector<int> numbers;
+    const auto consume = [&] {
       const std::vector<Received> received = backend.TakePublishes();
-      for (const Received& each : received) each.qos == QoS::k0 ? ++flood_received : --waiting;
+      for (const Received& each : received) {
+        if (each.qos == QoS::k0) numbers.push_back(std::stoi(each.payload));
+        waiting -= each.qos == QoS::k0 ? 0 : 1;
+      }
       backend.Acknowledge(received);
       Pass(1);
+    };
+    for (int step = 0; step < 200; ++step) {
+      for (int i = 0; i < per_step; ++i) loud.Publish("t/flood", std::to_string(sent++) + payload);
+      if (step % 5 == 0) {
+        quiet.Publish("t/value", "x", QoS::k1);
+        ASSERT_LE(++waiting, 10) << step;
+      }
+      if (step >= 30) backend.ReadAtMost(10 * payload.size());
+      consume();
     }
-    EXPECT_GT(flood_received, 250 * 10 / 3);
-
     backend.GoOnReading();
-    std::ignore = Drain(backend);
-    Pass(41);
-    loud.Publish("t/later", "x");
-    EXPECT_THAT(Drain(backend), ElementsAre("$tenant/loud/t/later"));
+    for (int step = 0; step < 20; ++step) consume();
+    EXPECT_EQ(waiting, 0);
+    EXPECT_TRUE(std::ranges::is_sorted(numbers));
+    EXPECT_EQ(numbers.size() + rig_->Dropped(DropReason::kSlowSubscriber), sent);
+    EXPECT_GE(numbers.size(), 200U * 7);
   }
 }
 
-TEST_F(TenantShares, Qos0ThatOverflowsAndHoldsUpNothingIsTakenAgainAtOnce) {
-  options_.settings.max_queued_messages = 10;
-  Start();
-  Peer& backend = Join("", "backend", "$tenant/+/t/#");
-  backend.StopReading();
-  Peer& loud = Join("loud", "flood");
-  for (int i = 0; i < 100; ++i) loud.Publish("t/flood", std::string(50'000, 'x'));
-  EXPECT_GT(rig_->Dropped(DropReason::kSlowSubscriber), 0U);
-  backend.GoOnReading();
-  std::ignore = Drain(backend);
-  loud.Publish("t/later", "x");
-  EXPECT_THAT(Drain(backend), SizeIs(1));
+TEST_F(TenantShares, ARetainedValuePassesNoQos0ThatWaitsForItsTurn) {
+  for (const bool is_durable : {false, true}) {
+    Start();
+    Peer& backend = Join("", "backend", "$tenant/+/t/#", is_durable);
+    Peer& device = Join("loud", "device");
+    device.Publish("state", "new", QoS::k1, /*retain=*/true);
+    device.Publish("t/first", "x", QoS::k1);
+    Pass();
+    const std::vector<Received> first = backend.TakePublishes();
+    device.Publish("t/early", "x");
+    Pass(5);
+    device.Publish("t/held", "x");
+    Pass();
+    EXPECT_THAT(Drain(backend), ElementsAre("$tenant/loud/t/early"));
+    backend.Subscribe("$tenant/loud/state", QoS::k1);
+    backend.Acknowledge(first);
+    Pass();
+    const std::vector<Received> rest = backend.TakePublishes();
+    ASSERT_THAT(rest, SizeIs(2));
+    EXPECT_EQ(rest[0].topic, "$tenant/loud/t/held");
+    EXPECT_TRUE(rest[1].retain);
+  }
 }
 
 TEST_F(TenantShares, AGlobalQueueRefusesOnlyTheTenantThatFillsItEvenByABurst) {
