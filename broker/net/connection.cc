@@ -1,8 +1,10 @@
 // Output, pausing and closing of a connection; its input side is in connection_input.cc.
 #include "broker/net/connection.h"
 
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -61,11 +63,16 @@ bool Connection::IsRevoked() const {
                              [this](const PipeLayer* layer) { return layer->IsRevoked(*pipe_); });
 }
 
-void Connection::KeepSocketBacklogShort() {
-  constexpr int kUnsentBytesMax = 128 << 10;
+bool Connection::HasUnsentOutput() const {
+  int bytes = 0;
+  return congested() || (::ioctl(pipe_->fd(), SIOCOUTQNSD, &bytes) == 0 && bytes > 0);
+}
+
+void Connection::KeepOutputShort() {
+  constexpr int kShortBytes = 32 << 10;
+  high_water_ = std::min<std::size_t>(high_water_, kShortBytes);
   // It fails on a Unix socket, whose buffer is small anyway.
-  ::setsockopt(pipe_->fd(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kUnsentBytesMax,
-               sizeof(kUnsentBytesMax));
+  ::setsockopt(pipe_->fd(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kShortBytes, sizeof(kShortBytes));
 }
 
 void Connection::AppendShared(SharedBytes bytes) {
@@ -175,7 +182,9 @@ void Connection::Flush() {
 void Connection::AfterWrite() {
   if (output_.empty()) output_.Clear();  // Prepare() without Commit() leaves a chunk behind.
   AccountOutput();
-  if (output_.pending_bytes() <= reactor_.limits().output_low_water) BelowLowWater();
+  // KeepOutputShort() may have lowered the high-water mark below the low one.
+  if (output_.pending_bytes() <= std::min(reactor_.limits().output_low_water, high_water_ - 1))
+    BelowLowWater();
   const bool sent = output_.empty() && !pipe_->wants_write();
   if ((state_ & kOutputEnds) == 0 || !sent) return;
   if ((state_ & kFinSent) == 0) {

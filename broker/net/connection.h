@@ -96,9 +96,11 @@ class Connection {
   }
   // Above the high-water mark: do not add what can wait; OnDrained() follows.
   [[nodiscard]] bool congested() const noexcept { return (state_ & kCongested) != 0; }
-  // From now on the socket takes little more than it can send at once, so that a backlog waits
-  // where its order can still be chosen.
-  void KeepSocketBacklogShort();
+  // It is congested, or its socket has bytes that the peer has no room for yet. A system call.
+  [[nodiscard]] bool HasUnsentOutput() const;
+  // From now on the output and the socket take little more than can be sent at once, so that a
+  // backlog waits where its order can still be chosen.
+  void KeepOutputShort();
 
   // Input. Reading stops at once and leaves the rest to TCP's own window; a cause counts once.
   void PauseReading(PauseCause cause);

@@ -4,7 +4,8 @@
 // An ephemeral session is fed by Deliver() and numbers its deliveries itself; nothing is kept of
 // what has been sent, since such a session ends with its connection. A durable one is fed by the
 // store (Resume), which numbers, keeps and limits its deliveries; here they wait only while the
-// connection's output is above its high-water mark. Home: the connection's reactor.
+// connection's output is above its high-water mark, or QoS 0 for its turn. Home: the connection's
+// reactor.
 #pragma once
 
 #include <cstdint>
@@ -100,8 +101,8 @@ class Outbound {
 
   // A message could be sent at once.
   [[nodiscard]] bool has_room() const noexcept {
-    return idle() && (state_ == nullptr || outstanding() < state_->window.size()) &&
-           !connection_.congested();
+    return (idle() || (holds_qos0() && !has_backlog())) &&
+           (state_ == nullptr || outstanding() < state_->window.size()) && !connection_.congested();
   }
   [[nodiscard]] bool idle() const noexcept { return state_ == nullptr || state_->queue == nullptr; }
   // Highest number of a durable delivery that was written; 0 for none.
@@ -191,7 +192,7 @@ class Outbound {
   // Of a global client that gets QoS 0 while its window is busy.
   struct Pacer final : net::TimerOwner {
     explicit Pacer(Outbound& owner) : outbound(owner) {}
-    void OnTimer(net::Timer& /*timer*/, std::uint64_t /*now_ms*/) override { outbound.PaceQos0(); }
+    void OnTimer(net::Timer& timer, std::uint64_t now_ms) override;
 
     Outbound& outbound;
     Qos0Turns turns;

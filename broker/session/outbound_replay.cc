@@ -2,6 +2,7 @@
 // replay_limits.h.
 
 #include <algorithm>
+#include <utility>
 
 #include "broker/session/outbound.h"
 #include "broker/session/replay_limits.h"
@@ -21,10 +22,9 @@ bool Outbound::CanHold(std::size_t cost) const noexcept {
 }
 
 void Outbound::ReleaseHeld() {
-  if (held() == 0) return;
-  state_->held = 0;
-  state_->held_bytes = 0;
-  Pump();
+  if (state_ == nullptr) return;
+  state_->held_bytes = 0;  // It still counts those that have expired or were dropped.
+  if (std::exchange(state_->held, 0) > 0) Pump();
 }
 
 bool Outbound::WantsReplayPage() const noexcept {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/session/client.h"
 #include "broker/session/outbound.h"
 #include "broker/session/sessions.h"
 
@@ -47,9 +48,16 @@ std::string_view Outbound::FindPayer(std::string_view topic) const {
   return tenancy::SplitTopic(topic).tenant;
 }
 
+void Outbound::Pacer::OnTimer(net::Timer& /*timer*/, std::uint64_t /*now_ms*/) {
+  // The store may already have been told what was sent.
+  if (!outbound.owner().ending()) outbound.PaceQos0();
+}
+
 void Outbound::PaceQos0() {
   const std::uint32_t in_flight = state_->inflight.outstanding();
-  const bool is_busy = 2 * (in_flight + queued() - state_->waiting_qos0) >= window_;
+  // With large messages the store uses no more than max_inflight of a wider window.
+  const std::uint32_t window = std::min<std::uint32_t>(window_, sessions_.settings().max_inflight);
+  const bool is_busy = 2 * (in_flight + queued() - state_->waiting_qos0) >= window;
   if (state_->pacer == nullptr) {
     // A bridge would drop QoS 0 instead of holding it.
     if (!is_busy || mount_ != nullptr || is_own_bridge_) return;
@@ -57,7 +65,8 @@ void Outbound::PaceQos0() {
   }
   Qos0Turns& turns = state_->pacer->turns;
   const bool was_holding = turns.holds_qos0();
-  turns.Update(in_flight, is_busy, sessions_.now_ms());
+  turns.Update(
+      in_flight, is_busy, [this] { return connection_.HasUnsentOutput(); }, sessions_.now_ms());
   if (!turns.holds_qos0()) {
     if (was_holding) ReleaseHeld();
     return;
@@ -71,7 +80,7 @@ bool Outbound::HoldWaitingQos0() {
   const auto is_retained = [](const Queued& queued) { return queued.retain && !queued.live_qos0; };
   if (held() > 0 || (!idle() && std::ranges::any_of(*state_->queue, is_retained))) return false;
   // What the socket has taken cannot be passed.
-  connection_.KeepSocketBacklogShort();
+  connection_.KeepOutputShort();
   if (idle()) return true;
   std::stable_partition(state_->queue->begin(), state_->queue->end(), may_pass);
   state_->held = state_->waiting_qos0;

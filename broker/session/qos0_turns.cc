@@ -1,14 +1,15 @@
 #include "broker/session/qos0_turns.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace tern::session {
 namespace {
 
 // How much longer than twice the usual a round may take.
 constexpr std::uint64_t kLateRoundMs = 100;
-constexpr std::uint64_t kUsualRoundMsMax = 30'000;
 // The measurement may have been made while the client stood still.
+constexpr std::uint64_t kUsualRoundMsMax = 60'000;
 constexpr std::uint64_t kUsualRoundValidMs = 120'000;
 constexpr std::uint64_t kSilentMsMax = 120'000;
 constexpr std::uint64_t kAloneMsMax = 60'000;
@@ -18,7 +19,8 @@ constexpr std::uint64_t kIdleWindowMsMax = 200;
 
 }  // namespace
 
-void Qos0Turns::Update(std::uint32_t in_flight, bool is_busy, std::uint64_t now_ms) noexcept {
+void Qos0Turns::Update(std::uint32_t in_flight, bool is_busy, absl::FunctionRef<bool()> has_unsent,
+                       std::uint64_t now_ms) {
   if (is_busy || is_busy_) busy_ms_ = now_ms;
   is_busy_ = is_busy;
   if (holds_qos0()) {
@@ -28,13 +30,18 @@ void Qos0Turns::Update(std::uint32_t in_flight, bool is_busy, std::uint64_t now_
       is_silent_ = is_busy;
       // Nothing waited behind the late window, so its delay did no harm.
       if (!is_busy) RecordUsualRound(now_ms);
+    } else if (is_busy && now_ms - round_began_ms_ > usual_round_ms_) {
+      RecordUsualRound(now_ms);  // It takes at least this long.
     }
     return EndTurn();
   }
   if (!is_busy || is_silent_) return EndTurn();
   if (acks_left_ == 0) return BeginRound(in_flight, now_ms);
   const std::uint64_t usual_ms = now_ms < usual_until_ms_ ? usual_round_ms_ : 0;
-  if (now_ms < round_began_ms_ + 2 * usual_ms + kLateRoundMs) return;
+  if (now_ms < std::max(round_began_ms_ + 2 * usual_ms + kLateRoundMs, next_check_ms_)) return;
+  next_check_ms_ = now_ms + kLateRoundMs;
+  // Twice in a row, because a burst backs up for a moment at the fastest reader.
+  if (!std::exchange(had_unsent_, has_unsent()) || !had_unsent_) return;
   phase_ = Phase::kClearing;
   turn_began_ms_ = now_ms;
   turn_ends_ms_ = now_ms + kSilentMsMax;
@@ -69,11 +76,13 @@ std::uint64_t Qos0Turns::GetDeadlineMs() const noexcept {
 void Qos0Turns::BeginRound(std::uint32_t in_flight, std::uint64_t now_ms) noexcept {
   acks_left_ = std::max(in_flight, 1U);
   round_began_ms_ = now_ms;
+  had_unsent_ = false;
 }
 
 void Qos0Turns::RecordUsualRound(std::uint64_t now_ms) noexcept {
   usual_round_ms_ = std::min(now_ms - round_began_ms_, kUsualRoundMsMax);
-  usual_until_ms_ = now_ms + kUsualRoundValidMs;
+  usual_until_ms_ =
+      now_ms + kUsualRoundValidMs + (phase_ == Phase::kAlone ? 10 * usual_round_ms_ : 0);
 }
 
 }  // namespace tern::session

@@ -12,7 +12,8 @@ class Qos0TurnsTest : public testing::Test {
   std::uint64_t Wait(std::uint64_t duration_ms, bool is_busy = true) {
     std::uint64_t held_ms = 0;
     for (const std::uint64_t end_ms = now_ms_ + duration_ms; now_ms_ < end_ms; now_ms_ += 10) {
-      turns_.Update(is_busy ? 20 : 0, is_busy, now_ms_);
+      turns_.Update(
+          is_busy ? 20 : 0, is_busy, [this] { return has_unsent_; }, now_ms_);
       held_ms += turns_.holds_qos0() ? 10 : 0;
     }
     return held_ms;
@@ -28,6 +29,7 @@ class Qos0TurnsTest : public testing::Test {
 
   Qos0Turns turns_;
   std::uint64_t now_ms_ = 1000;
+  bool has_unsent_ = true;
 };
 
 TEST_F(Qos0TurnsTest, AFastClientAndAnIdleWindowHoldNothing) {
@@ -36,9 +38,9 @@ TEST_F(Qos0TurnsTest, AFastClientAndAnIdleWindowHoldNothing) {
 }
 
 TEST_F(Qos0TurnsTest, ATurnLastsAsLongAsTheClientNeededForItsBacklog) {
-  EXPECT_EQ(RunRounds(2, 1000), 1900U);
-  EXPECT_EQ(RunRounds(200, 20), 1900U);
-  EXPECT_GT(Wait(200), 0U);
+  EXPECT_EQ(RunRounds(2, 1000), 1800U);
+  EXPECT_EQ(RunRounds(200, 20), 1800U);
+  EXPECT_GT(Wait(300), 0U);
 }
 
 TEST_F(Qos0TurnsTest, ATurnEndsWhenTheWindowStaysEmpty) {
@@ -51,13 +53,27 @@ TEST_F(Qos0TurnsTest, ATurnEndsWhenTheWindowStaysEmpty) {
 TEST_F(Qos0TurnsTest, AClientThatIsAlwaysSlowIsLeftAloneForAWhile) {
   EXPECT_LE(RunRounds(5, 1000), 4000U);
   EXPECT_EQ(RunRounds(100, 1000), 0U);
-  EXPECT_GT(RunRounds(30, 1000), 0U);
+  EXPECT_GT(RunRounds(40, 1000), 0U);
+}
+
+TEST_F(Qos0TurnsTest, ARoundThatOutlastsItsTurnCountsAsSlow) {
+  RunRounds(3, 100'000);
+  EXPECT_EQ(RunRounds(5, 100'000), 0U);
+}
+
+TEST_F(Qos0TurnsTest, AClientThatReadsEverythingGetsNoTurnHoweverLateItAcknowledges) {
+  has_unsent_ = false;
+  EXPECT_EQ(RunRounds(5, 10'000), 0U);
+  for (int burst = 0; burst < 20; ++burst) {
+    has_unsent_ = burst % 2 == 0;
+    EXPECT_EQ(Wait(100), 0U);
+  }
 }
 
 TEST_F(Qos0TurnsTest, AClientThatNeverAcknowledgesGetsQos0Again) {
   EXPECT_EQ(Wait(600'000), 120'000U);
   turns_.OnAcknowledged(now_ms_);
-  EXPECT_GT(Wait(200), 0U);
+  EXPECT_GT(Wait(300), 0U);
 }
 
 }  // namespace

@@ -428,18 +428,33 @@ TEST_F(TenantShares, ARetainedValuePassesNoQos0ThatWaitsForItsTurn) {
     device.Publish("t/first", "x", QoS::k1);
     Pass();
     const std::vector<Received> first = backend.TakePublishes();
-    device.Publish("t/early", "x");
-    Pass(5);
-    device.Publish("t/held", "x");
-    Pass();
-    EXPECT_THAT(Drain(backend), ElementsAre("$tenant/loud/t/early"));
+    backend.StopReading();
+    for (int i = 0; i < 40; ++i) {
+      device.Publish("t/flood", std::string(50'000, 'x'));
+      Pass(1);
+    }
+    backend.GoOnReading();
+    const std::size_t written = backend.TakePublishes().size();
+    ASSERT_LT(written, 40U);
     backend.Subscribe("$tenant/loud/state", QoS::k1);
     backend.Acknowledge(first);
     Pass();
     const std::vector<Received> rest = backend.TakePublishes();
-    ASSERT_THAT(rest, SizeIs(2));
-    EXPECT_EQ(rest[0].topic, "$tenant/loud/t/held");
-    EXPECT_TRUE(rest[1].retain);
+    ASSERT_THAT(rest, SizeIs(40 - written + 1));
+    EXPECT_TRUE(rest.back().retain);
+  }
+}
+
+TEST_F(TenantShares, Qos0DoesNotWaitForAClientThatOnlyAcknowledgesLate) {
+  Start();
+  Peer& backend = Join("", "backend", "$tenant/+/t/#");
+  Publish("loud", 3);
+  ASSERT_THAT(backend.TakePublishes(), SizeIs(1));
+  Peer& device = Join("quiet", "device");
+  for (int i = 0; i < 40; ++i) {
+    device.Publish("t/value", std::string(10'000, 'x'));
+    ASSERT_THAT(backend.TakePublishes(), SizeIs(1));
+    Pass(1);
   }
 }
 
