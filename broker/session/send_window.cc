@@ -14,6 +14,7 @@ constexpr std::uint32_t kRoundTripMsMax = 1000;
 // A slow client that acknowledges in batches looks distant until a larger window has been tried.
 constexpr std::uint8_t kRoundsBetweenTrials = 32;
 
+constexpr unsigned kMeanShift = 8;
 constexpr std::uint32_t kSentMsMask = 0xFF'FFFF;
 constexpr std::uint32_t kIntervalTickMs = 128;
 // Earlier acknowledgements belong to the batch that made room for the timed delivery.
@@ -23,15 +24,18 @@ constexpr std::uint32_t kIntervalTicksMax = 0xFF;
 
 }  // namespace
 
-static_assert(sizeof(SendWindow) == 12, "every durable session has one");
+static_assert(sizeof(SendWindow) == 16, "every durable session has one");
 
 SendWindow::SendWindow(std::uint16_t initial, std::uint16_t grown_to) noexcept : initial_(initial) {
   while (initial != 0 && 2 * size() <= grown_to) ++doublings_;
 }
 
 void SendWindow::OnSent(const Sent& sent, const Limits& limits, std::uint64_t now_ms) noexcept {
+  const auto size_now = static_cast<std::int32_t>(std::min(sent.bytes, limits.bytes) << kMeanShift);
+  const bool decides_alone = mean_size_ == 0 || sent.bytes > limits.bytes / 2;
+  mean_size_ += (size_now - mean_size_) / (decides_alone ? 1 : size());
   const auto fits = [&](std::uint64_t messages) {
-    return messages <= limits.messages && messages * sent.bytes <= limits.bytes;
+    return messages <= limits.messages && messages * mean_size_ <= limits.bytes << kMeanShift;
   };
   while (doublings_ > 0 && !fits(size())) --doublings_;
   const bool fills =

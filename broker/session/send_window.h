@@ -61,7 +61,9 @@ class SendWindow {
 
   std::uint32_t sent_ms_ : 24 = 0;      // low bits
   std::uint32_t silent_ticks_ : 8 = 0;  // from then until acknowledgements resumed; 0: not yet
-  std::uint16_t sequence_ = 0;          // low bits; Inflight spans fewer
+  // Over about one window, in 1/256 bytes, so that a few large messages do not shrink it.
+  std::int32_t mean_size_ = 0;
+  std::uint16_t sequence_ = 0;  // low bits; Inflight spans fewer
   std::uint16_t base_ms_ : 10 = kUnknown;
   std::uint16_t paused_rounds_ : 6 = 0;
   std::uint16_t initial_;

@@ -21,7 +21,8 @@ struct WindowModel {
     std::uint16_t largest = 0;
     while (deliveries > 0) {
       for (; in_flight < window.size(); ++next) {
-        window.OnSent({next, ++in_flight, bytes}, {1024}, now_us / 1000);
+        window.OnSent({next, ++in_flight, next % 50 == 0 ? std::max(bytes, rare_bytes) : bytes},
+                      {1024}, now_us / 1000);
         Transmit(next, is_qos2, publish_us);
       }
       if (has_backlog) window.OnBacklog();
@@ -54,6 +55,7 @@ struct WindowModel {
   std::uint64_t publish_us = 10;
   std::uint64_t pubrel_us = 0;
   std::uint64_t bytes = 100;
+  std::uint64_t rare_bytes = 0;  // of every 50th delivery
   bool is_qos2 = false;
   bool has_backlog = true;
   SendWindow window{32};
@@ -103,6 +105,15 @@ TEST(SendWindow, IsBoundedInBytes) {
   EXPECT_EQ(model.Run(5000), 128);
   model.bytes = 1'000'000;
   EXPECT_EQ(model.Run(5000), 32);
+}
+
+TEST(SendWindow, GoesByTheMeanOfMixedSizes) {
+  WindowModel model{.bytes = 2000, .rare_bytes = 40'000};
+  EXPECT_EQ(model.Run(5000), 256);
+  EXPECT_EQ(model.window.size(), 256);
+  model.bytes = 40'000;
+  model.Run(500);
+  EXPECT_EQ(model.window.size(), 32);
 }
 
 TEST(SendWindow, KeepsItsSizeUnderANewLeader) {
