@@ -26,13 +26,10 @@ void Qos0Turns::Update(std::uint32_t in_flight, bool is_busy, absl::FunctionRef<
   if (holds_qos0()) {
     if (acks_left_ == 0) BeginRound(in_flight, now_ms);
     if (now_ms < GetDeadlineMs()) return;
-    if (phase_ == Phase::kClearing) {
-      is_silent_ = is_busy;
-      // Nothing waited behind the late window, so its delay did no harm.
-      if (!is_busy) RecordUsualRound(now_ms);
-    } else if (is_busy && now_ms - round_began_ms_ > usual_round_ms_) {
-      RecordUsualRound(now_ms);  // It takes at least this long.
-    }
+    is_silent_ = is_busy && phase_ == Phase::kClearing;
+    // A round that is not over takes at least this long.
+    if (is_busy && phase_ == Phase::kAlone && now_ms - round_began_ms_ > usual_round_ms_)
+      RecordUsualRound(now_ms);
     return EndTurn();
   }
   if (!is_busy || is_silent_) return EndTurn();
@@ -81,8 +78,7 @@ void Qos0Turns::BeginRound(std::uint32_t in_flight, std::uint64_t now_ms) noexce
 
 void Qos0Turns::RecordUsualRound(std::uint64_t now_ms) noexcept {
   usual_round_ms_ = std::min(now_ms - round_began_ms_, kUsualRoundMsMax);
-  usual_until_ms_ =
-      now_ms + kUsualRoundValidMs + (phase_ == Phase::kAlone ? 10 * usual_round_ms_ : 0);
+  usual_until_ms_ = now_ms + kUsualRoundValidMs + 10 * usual_round_ms_;
 }
 
 }  // namespace tern::session

@@ -50,6 +50,12 @@ TEST_F(Qos0TurnsTest, ATurnEndsWhenTheWindowStaysEmpty) {
   EXPECT_LE(Wait(1000, /*is_busy=*/false), 200U);
 }
 
+TEST_F(Qos0TurnsTest, ATurnThatWasNotNeededDoesNotDelayTheNext) {
+  EXPECT_GT(Wait(3000), 0U);
+  Wait(500, /*is_busy=*/false);
+  EXPECT_GT(Wait(300), 0U);
+}
+
 TEST_F(Qos0TurnsTest, AClientThatIsAlwaysSlowIsLeftAloneForAWhile) {
   EXPECT_LE(RunRounds(5, 1000), 4000U);
   EXPECT_EQ(RunRounds(100, 1000), 0U);
