@@ -146,6 +146,7 @@ void Outbound::Deliver(Publication& publication, const Grant& grant) {
   if (has_backlog() || !WindowHasRoom() || blocked()) {
     state().window.OnBacklog();
     Enqueue(publication, grant);
+    if (qos0_waits() && sessions_.uses_tenants()) PaceQos0();
     return;
   }
   Send(publication, grant.qos, grant.retain, grant.subscription_identifiers, grant.group);
@@ -194,6 +195,7 @@ void Outbound::Resume(const Delivery& delivery) {
     if (live_qos0) queued.expires_at_ms = GetExpiryTime(view, sessions_.now_ms());
     queued.live_qos0 = live_qos0;
     Push(std::move(queued), is_held);
+    if (!live_qos0 && qos0_waits() && sessions_.uses_tenants()) PaceQos0();
     return;
   }
   WriteDurable(publication, delivery.sequence, delivery.qos, delivery.duplicate, delivery.retain,

@@ -67,12 +67,11 @@ void Outbound::PaceQos0() {
   const bool was_holding = turns.holds_qos0();
   turns.Update(
       in_flight, is_busy, [this] { return connection_.HasUnsentOutput(); }, sessions_.now_ms());
-  if (!turns.holds_qos0()) {
-    if (was_holding) ReleaseHeld();
-    return;
-  }
-  if (!was_holding && !HoldWaitingQos0()) return turns.EndTurn();
-  sessions_.Arm(state_->pacer->timer, turns.GetDeadlineMs());
+  if (!was_holding && turns.holds_qos0() && !HoldWaitingQos0()) turns.EndTurn();
+  if (was_holding && !turns.holds_qos0()) ReleaseHeld();
+  // A client that lags may cause no other event for seconds.
+  if ((turns.holds_qos0() || qos0_waits()) && turns.GetDeadlineMs() != UINT64_MAX)
+    sessions_.Arm(state_->pacer->timer, turns.GetDeadlineMs());
 }
 
 bool Outbound::HoldWaitingQos0() {

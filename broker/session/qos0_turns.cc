@@ -34,8 +34,8 @@ void Qos0Turns::Update(std::uint32_t in_flight, bool is_busy, absl::FunctionRef<
   }
   if (!is_busy || is_silent_) return EndTurn();
   if (acks_left_ == 0) return BeginRound(in_flight, now_ms);
-  const std::uint64_t usual_ms = now_ms < usual_until_ms_ ? usual_round_ms_ : 0;
-  if (now_ms < std::max(round_began_ms_ + 2 * usual_ms + kLateRoundMs, next_check_ms_)) return;
+  if (now_ms >= usual_until_ms_) usual_round_ms_ = 0;
+  if (now_ms < GetDeadlineMs()) return;
   next_check_ms_ = now_ms + kLateRoundMs;
   // Twice in a row, because a burst backs up for a moment at the fastest reader.
   if (!std::exchange(had_unsent_, has_unsent()) || !had_unsent_) return;
@@ -63,6 +63,10 @@ void Qos0Turns::EndTurn() noexcept {
 }
 
 std::uint64_t Qos0Turns::GetDeadlineMs() const noexcept {
+  if (!holds_qos0()) {
+    if (!is_busy_ || is_silent_) return UINT64_MAX;
+    return std::max(round_began_ms_ + 2 * usual_round_ms_ + kLateRoundMs, next_check_ms_);
+  }
   if (is_busy_) return turn_ends_ms_;
   // The client may have nothing to do meanwhile, so this is a small part of the turn.
   const std::uint64_t idle_ms =

@@ -26,7 +26,7 @@ class Qos0Turns {
   void EndTurn() noexcept;
 
   [[nodiscard]] bool holds_qos0() const noexcept { return phase_ != Phase::kFree; }
-  // While QoS 0 is held: when Update() is due.
+  // When Update() may next begin or end a turn. UINT64_MAX: not by time alone.
   [[nodiscard]] std::uint64_t GetDeadlineMs() const noexcept;
 
  private:

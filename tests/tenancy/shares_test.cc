@@ -445,6 +445,21 @@ TEST_F(TenantShares, ARetainedValuePassesNoQos0ThatWaitsForItsTurn) {
   }
 }
 
+TEST_F(TenantShares, Qos1GetsItsTurnAlsoAfterTheBurstHasEnded) {
+  for (const bool is_durable : {false, true}) {
+    Start();
+    Peer& backend = Join("", "backend", "$tenant/+/t/#", is_durable);
+    backend.StopReading();
+    Peer& loud = Join("loud", "burst");
+    for (int i = 0; i < 60; ++i) loud.Publish("t/burst", std::string(50'000, 'x'));
+    Publish("quiet", 1);
+    Pass(12);
+    backend.GoOnReading();
+    const std::vector<Received> received = backend.TakePublishes();
+    EXPECT_LT(std::ranges::find(received, QoS::k1, &Received::qos) - received.begin(), 40);
+  }
+}
+
 TEST_F(TenantShares, Qos0DoesNotWaitForAClientThatOnlyAcknowledgesLate) {
   Start();
   Peer& backend = Join("", "backend", "$tenant/+/t/#");
