@@ -170,7 +170,7 @@ class PausedNode(unittest.TestCase):
         name = silent.settings["node.name"]
 
         def list_missing():
-            status, answer = ask(asked, "GET", "/clients")
+            status, answer, _ = ask(asked, "GET", "/clients")
             self.assertEqual(status, 200, answer)
             return answer["missing"]
 
