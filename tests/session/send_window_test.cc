@@ -55,10 +55,10 @@ struct WindowModel {
   std::uint64_t publish_us = 10;
   std::uint64_t pubrel_us = 0;
   std::uint64_t bytes = 100;
-  std::uint64_t rare_bytes = 0;  // of every 50th delivery
   bool is_qos2 = false;
   bool has_backlog = true;
   SendWindow window{32};
+  std::uint64_t rare_bytes = 0;  // of every 50th delivery
   std::deque<Response> responses = {};
   // Both wrap in SendWindow soon.
   std::uint64_t now_us = (std::uint64_t{UINT32_MAX} - 70) * 1000;
