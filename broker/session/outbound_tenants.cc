@@ -57,7 +57,7 @@ void Outbound::PaceQos0() {
   const std::uint32_t in_flight = state_->inflight.outstanding();
   // With large messages the store uses no more than max_inflight of a wider window.
   const std::uint32_t window = std::min<std::uint32_t>(window_, sessions_.settings().max_inflight);
-  const bool is_busy = 2 * (in_flight + queued() - state_->waiting_qos0) >= window;
+  const bool is_busy = queued() > state_->waiting_qos0 || 2 * in_flight >= window;
   if (state_->pacer == nullptr) {
     // A bridge would drop QoS 0 instead of holding it.
     if (!is_busy || mount_ != nullptr || is_own_bridge_) return;

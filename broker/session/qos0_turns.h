@@ -18,8 +18,8 @@ namespace tern::session {
 
 class Qos0Turns {
  public:
-  // `is_busy`: at least half a window of deliveries is in flight or waits. `has_unsent` is asked
-  // at most ten times a second.
+  // `is_busy`: a delivery waits to be written, or at least half a window is in flight.
+  // `has_unsent` is asked at most ten times a second.
   void Update(std::uint32_t in_flight, bool is_busy, absl::FunctionRef<bool()> has_unsent,
               std::uint64_t now_ms);
   void OnAcknowledged(std::uint64_t now_ms) noexcept;

@@ -31,7 +31,7 @@ class TenantShares : public testing::Test {
   }
   Peer& Knock(const std::string& tenant, mqtt::Connect connect) {
     rig_->UseListener({.policy = {true}, .tenant = tenant});
-    connect.properties.receive_maximum = 1;
+    connect.properties.receive_maximum = window_;
     Peer& peer = rig_->Open();
     peer.Send(connect);
     return peer;
@@ -107,6 +107,7 @@ class TenantShares : public testing::Test {
   Rig::Options options_;
   std::unique_ptr<Rig> rig_;
   int topics_ = 0;
+  std::uint16_t window_ = 1;
 };
 
 TEST_F(TenantShares, TheBacklogOfACleanSessionCountsUntilItIsConsumed) {
@@ -445,8 +446,10 @@ TEST_F(TenantShares, ARetainedValuePassesNoQos0ThatWaitsForItsTurn) {
   }
 }
 
-TEST_F(TenantShares, Qos1GetsItsTurnAlsoAfterTheBurstHasEnded) {
-  for (const bool is_durable : {false, true}) {
+TEST_F(TenantShares, ASingleQos1GetsItsTurnAlsoAfterTheBurstHasEnded) {
+  for (const auto& [is_durable, window] :
+       {std::pair{false, 1}, {true, 1}, {false, 20}, {true, 20}}) {
+    window_ = static_cast<std::uint16_t>(window);
     Start();
     Peer& backend = Join("", "backend", "$tenant/+/t/#", is_durable);
     backend.StopReading();

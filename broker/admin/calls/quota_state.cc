@@ -63,11 +63,12 @@ std::string QuotaState::DescribeOtherQuotas() const {
   for (std::size_t quota = 0; quota < kEffects.size(); ++quota) {
     if (!is_reached[quota]) continue;
     text.append(text.empty() ? "" : "; and ").append(tenancy::kQuotaKeys[quota]);
-    text.append(" (").append(std::to_string(used[quota])).append(" of ");
+    const bool is_rate = quota >= tenancy::kCountQuotas;
+    const bool is_paused = is_rate && usage.totals[tenancy::figure::kPaused] != 0;
+    // A publisher that pays for a large message sends nothing in the second that is measured.
+    text.append(" (").append(is_paused ? "all" : std::to_string(used[quota])).append(" of ");
     text.append(std::to_string(limits[quota])).append("), so ");
-    const bool is_only_near =
-        quota >= tenancy::kCountQuotas && usage.totals[tenancy::figure::kPaused] == 0;
-    text.append(is_only_near ? "it has little room for a higher rate" : kEffects[quota]);
+    text.append(is_rate && !is_paused ? "it has little room for a higher rate" : kEffects[quota]);
   }
   return text;
 }
