@@ -11,20 +11,9 @@ file(MAKE_DIRECTORY ${generated})
 # The admin service once more with its comments, which generated code leaves out: the description that
 # the admin port gives of itself is made from them (broker/admin/api/openapi.cc).
 set(admin_protos
-  ternmq/admin/v1/admin.proto
-  ternmq/admin/v1/accounts.proto
-  ternmq/admin/v1/explain.proto
-  ternmq/admin/v1/feed.proto
-  ternmq/admin/v1/overview.proto
-  ternmq/admin/v1/problems.proto
-  ternmq/admin/v1/rebalance.proto
-  ternmq/admin/v1/search.proto
-  ternmq/admin/v1/sinks.proto
-  ternmq/admin/v1/streams.proto
-  ternmq/admin/v1/stream_backup.proto
-  ternmq/admin/v1/tenants.proto
-  ternmq/admin/v1/topic_metrics.proto
-)
+  admin accounts backup bridges clients cluster common config explain feed hooks messages overview problems rebalance
+  search sessions sinks streams stream_backup tenants topic_metrics traces)
+list(TRANSFORM admin_protos REPLACE ".+" "ternmq/admin/v1/\\0.proto")
 set(described ${generated}/admin_described)
 add_custom_command(OUTPUT ${described}.cc
   COMMAND protobuf::protoc --include_source_info --descriptor_set_out=${described}.bin

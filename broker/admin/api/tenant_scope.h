@@ -1,4 +1,4 @@
-// Runs a call within a tenant, by the options `confined` and `scoped` of admin.proto. Handlers see
+// Runs a call within a tenant, by the options `confined` and `scoped` of common.proto. Handlers see
 // qualified names, and callers local ones. Pure.
 #pragma once
 

@@ -17,7 +17,7 @@
 namespace tern::ctl::mosquitto {
 namespace {
 
-// A StoredMessage of admin.proto.
+// A StoredMessage of backup.proto.
 Json EncodeMessage(const Message& message, std::uint8_t qos) {
   Json json = Json::object();
   json["topic"] = message.topic;
@@ -60,7 +60,7 @@ Json EncodeDelivery(const Database& database, const Delivery& delivery) {
   return json;
 }
 
-// A StoredSession of admin.proto.
+// A StoredSession of backup.proto.
 Json EncodeSession(const Plan::ClientSession& planned) {
   Json subscriptions = Json::array();
   for (const Subscription& subscription : planned.subscriptions) {
