@@ -18,6 +18,10 @@ namespace {
 
 constexpr std::size_t kEntriesPerWrite = 64;
 
+std::uint32_t Saturate(std::size_t bytes) {
+  return static_cast<std::uint32_t>(std::min<std::size_t>(bytes, UINT32_MAX));
+}
+
 }  // namespace
 
 Connection::Connection(Reactor& reactor, ConnectionHandle handle, std::unique_ptr<Pipe> pipe,
@@ -26,7 +30,7 @@ Connection::Connection(Reactor& reactor, ConnectionHandle handle, std::unique_pt
     : reactor_(reactor),
       pipe_(std::move(pipe)),
       output_(reactor.chunk_pool()),
-      high_water_(reactor.limits().output_high_water),
+      high_water_(Saturate(reactor.limits().output_high_water)),
       ticket_(std::move(ticket)),
       facts_(std::move(facts)),
       handle_(handle),
@@ -70,7 +74,7 @@ bool Connection::HasUnsentOutput() const {
 
 void Connection::KeepOutputShort() {
   constexpr int kShortBytes = 32 << 10;
-  high_water_ = std::min<std::size_t>(high_water_, kShortBytes);
+  high_water_ = std::min<std::uint32_t>(high_water_, kShortBytes);
   // It fails on a Unix socket, whose buffer is small anyway.
   ::setsockopt(pipe_->fd(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kShortBytes, sizeof(kShortBytes));
 }
@@ -78,8 +82,7 @@ void Connection::KeepOutputShort() {
 void Connection::AppendShared(SharedBytes bytes) {
   if (!MayAppend()) return;
   const std::size_t size = bytes.size();
-  const std::size_t bytes_max = reactor_.limits().output_bytes_max;
-  if (size > bytes_max && size > output_allowance_) output_allowance_ = size;
+  if (size > reactor_.limits().output_bytes_max) state_ |= kOversized;
   output_.AppendShared(std::move(bytes));
   if (output_.pending_bytes() >= high_water_) AboveHighWater(size);
 }
@@ -94,8 +97,10 @@ void Connection::AboveHighWater(std::size_t appended) {
     reactor_.counters_.congested.Add(1);
     if ((state_ & kKeepsReading) == 0) PauseReading(PauseCause::kOutput);
   }
-  const std::size_t bytes_max = reactor_.limits().output_bytes_max + output_allowance_;
-  if (output_.pending_bytes() > bytes_max + appended) {
+  const std::size_t bytes_max = reactor_.limits().output_bytes_max + appended;
+  if (output_.pending_bytes() <= bytes_max) return;
+  if ((state_ & kOversized) == 0 ||
+      output_.pending_bytes() > bytes_max + output_.FindLargestShared()) {
     Fail(CloseCause::kSlowConsumer);
   }
 }
@@ -183,7 +188,8 @@ void Connection::AfterWrite() {
   if (output_.empty()) output_.Clear();  // Prepare() without Commit() leaves a chunk behind.
   AccountOutput();
   // KeepOutputShort() may have lowered the high-water mark below the low one.
-  if (output_.pending_bytes() <= std::min(reactor_.limits().output_low_water, high_water_ - 1))
+  if (output_.pending_bytes() <=
+      std::min<std::size_t>(reactor_.limits().output_low_water, high_water_ - 1))
     BelowLowWater();
   const bool sent = output_.empty() && !pipe_->wants_write();
   if ((state_ & kOutputEnds) == 0 || !sent) return;
@@ -199,7 +205,7 @@ void Connection::AfterWrite() {
 }
 
 void Connection::BelowLowWater() {
-  output_allowance_ = 0;
+  state_ &= ~kOversized;
   if ((state_ & kCongested) == 0) return;
   state_ &= ~kCongested;
   reactor_.counters_.congested.Add(-1);
@@ -221,7 +227,7 @@ void Connection::TellDrained() {
 }
 
 void Connection::AccountOutput() {
-  const std::size_t pending = output_.pending_bytes();
+  const std::uint32_t pending = Saturate(output_.pending_bytes());
   if (pending == accounted_output_) return;
   reactor_.counters_.output_bytes.Add(static_cast<std::int64_t>(pending) -
                                       static_cast<std::int64_t>(accounted_output_));

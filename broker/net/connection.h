@@ -192,7 +192,8 @@ class Connection {
     kCloseDelayed = 1U << 20,   // The handler has delayed OnClosed().
     kAborted = 1U << 21,        // It may not, or no longer.
     kKeepsReading = 1U << 22,   // KeepReadingWhileCongested() was called.
-    kFirstPause = 1U << 23,     // From here on: one bit per PauseCause.
+    kOversized = 1U << 23,      // A piece above the hard limit was appended, and does not count.
+    kFirstPause = 1U << 24,     // From here on: one bit per PauseCause.
     kOutputEnds = kFinishing | kHalfClosed,
     kPaused = ((1U << kPauseCauses) - 1) * kFirstPause,
   };
@@ -252,9 +253,9 @@ class Connection {
   std::unique_ptr<Pipe> pipe_;
   Handler* handler_ = nullptr;
   Output output_;
-  std::size_t high_water_;
-  std::size_t accounted_output_ = 0;
-  std::size_t output_allowance_ = 0;  // Added to the hard limit for a piece larger than it.
+  // These two stop at 4 GiB.
+  std::uint32_t high_water_;
+  std::uint32_t accounted_output_ = 0;
   std::unique_ptr<PartialInput> partial_;
   std::unique_ptr<Finish> finish_;
   ListenerTicket ticket_;
@@ -266,6 +267,6 @@ class Connection {
   std::uint32_t state_ = 0;
 };
 // Of an idle connection it is a good part.
-static_assert(sizeof(Connection) == 152);
+static_assert(sizeof(Connection) == 128);
 
 }  // namespace tern::net

@@ -58,13 +58,23 @@ std::size_t ConsumeFrom(Chunk& chunk, std::size_t n) noexcept {
 
 std::size_t Output::EstimateMemory() const noexcept {
   std::size_t bytes = 0;
-  for (Chunk* chunk = head_; chunk != nullptr; chunk = chunk->next) {
+  for (Chunk* chunk = head(); chunk != nullptr; chunk = GetNext(chunk)) {
     bytes += chunk->end - chunk->begin;
     for (std::uint32_t i = chunk->next_splice; i < SpliceCount(*chunk); ++i) {
       bytes += SpliceAt(*chunk, i).bytes.EstimateMemory();
     }
   }
   return bytes;
+}
+
+std::size_t Output::FindLargestShared() const noexcept {
+  std::size_t largest = 0;
+  for (Chunk* chunk = head(); chunk != nullptr; chunk = GetNext(chunk)) {
+    for (std::uint32_t i = chunk->next_splice; i < SpliceCount(*chunk); ++i) {
+      largest = std::max(largest, SpliceAt(*chunk, i).bytes.size());
+    }
+  }
+  return largest;
 }
 
 void Output::Grow(std::size_t n) {
@@ -74,11 +84,7 @@ void Output::Grow(std::size_t n) {
     wanted = std::min<std::size_t>(tail_->size_class + 1U, ChunkPool::kClassBytes.size() - 1);
   }
   Chunk* chunk = pool_->Take(n, wanted);
-  if (tail_ == nullptr) {
-    head_ = chunk;
-  } else {
-    tail_->next = chunk;
-  }
+  chunk->next = tail_ == nullptr ? chunk : std::exchange(tail_->next, chunk);
   tail_ = chunk;
 }
 
@@ -98,7 +104,7 @@ std::size_t Output::Gather(std::span<iovec> entries) const noexcept {
     entries[filled++] = {const_cast<std::uint8_t*>(data), size};
     return true;
   };
-  for (Chunk* chunk = head_; chunk != nullptr; chunk = chunk->next) {
+  for (Chunk* chunk = head(); chunk != nullptr; chunk = GetNext(chunk)) {
     std::uint32_t from = chunk->begin;
     for (std::uint32_t i = chunk->next_splice; i < SpliceCount(*chunk); ++i) {
       const Splice& splice = SpliceAt(*chunk, i);
@@ -115,31 +121,31 @@ void Output::Consume(std::size_t n) noexcept {
   TERN_CHECK(n <= pending_bytes_, "no more is consumed than is pending");
   pending_bytes_ -= n;
   while (n > 0) {
-    if (Spent(*head_)) {
+    if (Spent(*tail_->next)) {
       DropHead();
       continue;
     }
-    n -= ConsumeFrom(*head_, n);
+    n -= ConsumeFrom(*tail_->next, n);
   }
   if (pending_bytes_ == 0) {
     Clear();
     return;
   }
-  while (Spent(*head_)) DropHead();
+  while (Spent(*tail_->next)) DropHead();
 }
 
 void Output::DropHead() noexcept {
-  Chunk* next = head_->next;
-  for (std::uint32_t i = head_->next_splice; i < SpliceCount(*head_); ++i) {
-    SpliceAt(*head_, i).~Splice();
+  Chunk* const chunk = tail_->next;
+  for (std::uint32_t i = chunk->next_splice; i < SpliceCount(*chunk); ++i) {
+    SpliceAt(*chunk, i).~Splice();
   }
-  pool_->GiveBack(head_);
-  head_ = next;
-  if (head_ == nullptr) tail_ = nullptr;
+  tail_->next = chunk->next;
+  if (chunk == tail_) tail_ = nullptr;
+  pool_->GiveBack(chunk);
 }
 
 void Output::Clear() noexcept {
-  while (head_ != nullptr) DropHead();
+  while (tail_ != nullptr) DropHead();
   pending_bytes_ = 0;
 }
 

@@ -53,6 +53,8 @@ class Output {
   [[nodiscard]] std::size_t pending_bytes() const noexcept { return pending_bytes_; }
   // The same, but only its part of those that it shares with others.
   [[nodiscard]] std::size_t EstimateMemory() const noexcept;
+  // The unsent bytes of the largest piece that it refers to.
+  [[nodiscard]] std::size_t FindLargestShared() const noexcept;
   [[nodiscard]] bool empty() const noexcept { return pending_bytes_ == 0; }
 
   // Describes the first unsent bytes in order. Returns how many entries were filled. They are
@@ -66,10 +68,13 @@ class Output {
  private:
   void Grow(std::size_t n);
   void DropHead() noexcept;
+  [[nodiscard]] Chunk* head() const noexcept { return tail_ == nullptr ? nullptr : tail_->next; }
+  [[nodiscard]] Chunk* GetNext(const Chunk* chunk) const noexcept {
+    return chunk == tail_ ? nullptr : chunk->next;
+  }
 
   ChunkPool* pool_;
-  Chunk* head_ = nullptr;
-  Chunk* tail_ = nullptr;
+  Chunk* tail_ = nullptr;  // of a ring, so its next is the head
   std::size_t pending_bytes_ = 0;
 };
 
