@@ -67,7 +67,7 @@ Bridge::Bridge(config::Bridge definition, session::Sessions& sessions,
 }
 
 void Bridge::Start() {
-  sessions_.RefreshAccounts();
+  sessions_.access().RefreshAccounts();
   Compete();
 }
 
@@ -282,7 +282,7 @@ void Bridge::OnLost(Endpoint& endpoint, std::string why) {
 void Bridge::OnTimer(net::Timer& /*timer*/, std::uint64_t /*now_ms*/) {
   if (reactor_.stopping()) return;
   // A node that has just got its lease back must not dial with outdated users. May change step_.
-  sessions_.RefreshAccounts();
+  sessions_.access().RefreshAccounts();
   switch (step_) {
     case Step::kStandby:
       return Compete();

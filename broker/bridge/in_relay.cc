@@ -187,7 +187,8 @@ Failure InRelay::OnLocalAck(const mqtt::Ack& ack) {
 // A message that waits at the remote broker holds up all later ones (G13).
 bool InRelay::WouldBlockOtherTenants(std::string_view remote_topic) {
   session::Sessions& sessions = context_.sessions;
-  if (!context_.tenant.empty() || !sessions.gate().has_tenants() || sessions.disk_full()) {
+  if (!context_.tenant.empty() || !sessions.gate().has_tenants() ||
+      sessions.backpressure().is_disk_full()) {
     return false;
   }
   topic_buffer_.clear();
@@ -204,11 +205,12 @@ void InRelay::Block(std::string_view topic, mqtt::Reason reason) {
   std::string cause = DescribeReason(reason, {});
   if (reason == mqtt::Reason::kQuotaExceeded) {
     cause =
-        context_.sessions.disk_full()
+        context_.sessions.backpressure().is_disk_full()
             ? "the disk is full"
             : "the retained store is full; raise mqtt.retain_max_messages or mqtt.retain_max_bytes";
     const auth::Accounts* const accounts = context_.sessions.gate().accounts();
-    if (accounts != nullptr && accounts->reserves_tenant_prefix && !context_.sessions.disk_full()) {
+    if (accounts != nullptr && accounts->reserves_tenant_prefix &&
+        !context_.sessions.backpressure().is_disk_full()) {
       cause = "the topic's tenant is at its max_stored_bytes, or " + cause;
     }
     if (context_.sessions.publisher().CheckStreams(tenancy::QualifyTopic(context_.tenant, topic),

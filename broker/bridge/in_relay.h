@@ -17,7 +17,7 @@
 #include "broker/bridge/inflight_topics.h"
 #include "broker/bridge/relay_context.h"
 #include "broker/mqtt/packets.h"
-#include "broker/session/packet_id_set.h"
+#include "broker/session/publish/packet_id_set.h"
 
 namespace tern::bridge {
 

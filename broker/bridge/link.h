@@ -15,7 +15,7 @@
 #include "broker/bridge/out_relay.h"
 #include "broker/bridge/relay_context.h"
 #include "broker/net/timer_wheel.h"
-#include "broker/session/inflight.h"
+#include "broker/session/deliver/inflight.h"
 
 namespace tern::bridge {
 

@@ -33,12 +33,12 @@ LocalSession::LocalSession(session::Sessions& sessions, const Environment& envir
 
 bool LocalSession::Claim(const session::BridgeLogin& login) {
   if (state_ == State::kGranted) {
-    sessions_.SetBridgeObserver(std::exchange(client_, {}), nullptr);
+    sessions_.events().SetBridgeObserver(std::exchange(client_, {}), nullptr);
     previous_ = endpoint_.Release();
   }
   if (!client_ && !Connect()) return false;
   state_ = State::kClaiming;
-  sessions_.Find(client_)->LogInBridge(login);
+  sessions_.Find(client_)->handshake()->LogInBridge(login);
   return true;
 }
 
@@ -50,7 +50,7 @@ bool LocalSession::Connect() {
       sessions_.reactor().Adopt(std::move(pipes.second), peer, sessions_);
   if (connection == nullptr) return false;
   client_ = connection->handle();
-  sessions_.SetBridgeObserver(client_, &observer_);
+  sessions_.events().SetBridgeObserver(client_, &observer_);
   return true;
 }
 
@@ -62,12 +62,13 @@ void LocalSession::OnClaimed(const session::ClaimAnswer& answer) {
 void LocalSession::Close() {
   ClosePrevious();
   endpoint_.Close();
-  sessions_.SetBridgeObserver(client_, nullptr);
+  sessions_.events().SetBridgeObserver(client_, nullptr);
   // A client with a granted claim reads our last acknowledgements and then the end of its input.
   // One without does not read.
   session::Client* client = sessions_.Find(std::exchange(client_, {}));
   if (std::exchange(state_, State::kClosed) != State::kGranted && client != nullptr) {
-    client->Close(mqtt::Reason::kSuccess, "the bridge stopped", net::CloseCause::kRequested);
+    client->ending().Close(mqtt::Reason::kSuccess, "the bridge stopped",
+                           net::CloseCause::kRequested);
   }
 }
 
@@ -107,7 +108,7 @@ void LocalSession::ScanRetained(std::string_view filter, std::string_view cursor
 }
 
 void LocalSession::PublishRetained(const mqtt::MessageView& message) {
-  sessions_.Find(client_)->inbound().PublishRetained(message);
+  sessions_.Find(client_)->inbound.PublishRetained(message);
 }
 
 }  // namespace tern::bridge

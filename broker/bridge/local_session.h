@@ -13,7 +13,7 @@
 #include "broker/bridge/endpoint.h"
 #include "broker/bridge/environment.h"
 #include "broker/bridge/topic_map.h"
-#include "broker/session/bridge_login.h"
+#include "broker/session/handshake/bridge_login.h"
 #include "broker/session/sessions.h"
 
 namespace tern::bridge {

@@ -4,7 +4,7 @@
 #include <span>
 #include <utility>
 
-#include "broker/session/via_property.h"
+#include "broker/session/publish/via_property.h"
 #include "storage/base/crc32c.h"
 #include "storage/base/fields.h"
 

@@ -430,7 +430,7 @@ void AddNodeMetrics(Metrics& metrics, const NodeSources& node) {
       {}, [node] { return static_cast<double>(node.reserved_fds); });
   for (const auto& sessions : node.sessions) {
     AddSessionCounters(metrics, sessions->counters());
-    AddGateCounters(metrics, sessions->gate_counters(), node.authority.chain());
+    AddGateCounters(metrics, sessions->gate().counters(), node.authority.chain());
   }
   AddAuthority(metrics, node);
   AddSessionCounters(metrics, node.calls.client().counters());

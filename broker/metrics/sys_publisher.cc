@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "broker/session/publication.h"
+#include "broker/session/route/publication.h"
 #include "broker/store/protocol/live_nodes.h"
 
 namespace tern::metrics {
@@ -24,24 +24,25 @@ void SysPublisher::Publish(std::string_view topic, std::string_view text) {
   mqtt::MessageView message;
   message.topic = topic;
   message.payload = {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
-  if (home_.routes() == nullptr) {
+  if (home_.environment().routes == nullptr) {
     message.expiry_s = topics_.kept_s();
     message.retain = true;
     if (home_.settings().retain_available) home_.store().SetRetained(message, {}, {});
   }
   // Usually nobody listens, which is no message lost.
-  home_.index().Match(topic, found_);
+  home_.environment().index.Match(topic, found_);
   std::vector<const streams::Stream*> matching;
   home_.publisher().GetCatalog()->Match(topic, matching);
   if (found_.empty() && matching.empty()) return;
-  if (home_.routes() == nullptr) {
-    session::Publication publication(message, {}, {}, home_.frames());
+  if (home_.environment().routes == nullptr) {
+    session::Publication publication(message, {}, {}, home_.buffers().frames);
     home_.publisher().Publish(publication, {});
     return;
   }
   // Of several nodes each tells only its own clients, and no store keeps one's for all.
   const replica::NodeNumber node(home_.reactor().id() / replica::kReactorsPerNode);
-  session::Publication publication(message, {}, {replica::StatisticsOf(node)}, home_.frames());
+  session::Publication publication(message, {}, {replica::StatisticsOf(node)},
+                                   home_.buffers().frames);
   const session::Publisher::Reached others{.nodes = true};
   home_.publisher().Publish(publication, {}, &others);
 }

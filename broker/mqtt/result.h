@@ -26,6 +26,7 @@ class [[nodiscard]] Result {
 
   // Only when ok().
   [[nodiscard]] const T& operator*() const noexcept { return value_; }
+  [[nodiscard]] T& operator*() noexcept { return value_; }
   [[nodiscard]] const T* operator->() const noexcept { return &value_; }
   // Filled by the decoders in place.
   [[nodiscard]] T& value() noexcept { return value_; }

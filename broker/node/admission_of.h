@@ -7,7 +7,7 @@
 #include "broker/admission/flapping.h"
 #include "broker/admission/memory_plan.h"
 #include "broker/config/settings.h"
-#include "broker/session/rate_limit.h"
+#include "broker/session/publish/rate_limit.h"
 
 namespace tern::node {
 

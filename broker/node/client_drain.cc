@@ -47,13 +47,13 @@ void ClientDrain::OnTimer(net::Timer& timer, std::uint64_t now_ms) {
   left_.Set(static_cast<std::int64_t>(connected));
   for (std::size_t slot = 0; slot < clients.size() && go > 0; ++slot) {
     session::Client* const client = sessions_.clients()[slot].get();
-    if (client == nullptr || client->ending()) continue;
+    if (client == nullptr || client->is_ending()) continue;
     --go;
     if (is_shutdown_) {
-      client->SendAway(mqtt::Reason::kServerShuttingDown, "the broker is shutting down");
+      client->ending().SendAway(mqtt::Reason::kServerShuttingDown, "the broker is shutting down");
     } else {
-      client->SendAway(mqtt::Reason::kUseAnotherServer,
-                       "this node is draining; connect to another node");
+      client->ending().SendAway(mqtt::Reason::kUseAnotherServer,
+                                "this node is draining; connect to another node");
     }
   }
   sessions_.Arm(timer, now_ms + kStepMs);

@@ -62,7 +62,7 @@ ClusterNode::ClusterNode(const OpenPort& open_port, Options options, const Membe
                      const Home& home =
                          reactors_[connection.reactor() - reactors_.front().reactor->id()];
                      home.reactor->PostCall([sessions = home.sessions, connection] {
-                       sessions->OnRoutesKnown(connection);
+                       sessions->events().OnRoutesKnown(connection);
                      });
                    },
                    &desk_,

@@ -28,7 +28,7 @@
 #include "broker/node/admission_of.h"
 #include "broker/node/cluster_settings.h"
 #include "broker/node/hook_setup.h"
-#include "broker/session/stream_subscriptions.h"
+#include "broker/session/streams/stream_subscriptions.h"
 #include "storage/base/log.h"
 
 namespace tern::node {

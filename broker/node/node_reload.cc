@@ -27,7 +27,7 @@ void Node::PollFiles() {
   for (WatchedFiles* files : ListWatchedFiles()) files->Poll();
   if (!listeners_.PollCrlReloads()) return;
   for (const auto& each : sessions_) {
-    each->reactor().PostCall([sessions = each.get()] { sessions->RecheckCredentials(); });
+    each->reactor().PostCall([sessions = each.get()] { sessions->access().RecheckCredentials(); });
   }
 }
 
@@ -70,7 +70,8 @@ void Node::UseLimits(const config::Settings& now) {
   memory_watch_->SetBudget(admission::BudgetOf(now.node.memory));
   const session::PublishRates rates = PublishRatesOf(now.limits);
   for (std::size_t i = 0; i < reactors_.size(); ++i) {
-    reactors_[i]->PostCall([sessions = sessions_[i].get(), rates] { sessions->UseRates(rates); });
+    reactors_[i]->PostCall(
+        [sessions = sessions_[i].get(), rates] { sessions->backpressure().UseRates(rates); });
   }
 }
 
@@ -106,7 +107,7 @@ void Node::ReloadAccess(std::vector<std::string>& problems) {
   store_.UseAccess(access);
   for (std::size_t i = 0; i < reactors_.size(); ++i) {
     reactors_[i]->PostCall(
-        [sessions = sessions_[i].get(), access]() { sessions->UseAccess(access); });
+        [sessions = sessions_[i].get(), access]() { sessions->access().UseFiles(access); });
   }
 }
 

@@ -32,9 +32,15 @@ class StoredMessage {
   StoredMessage(const StoredMessage&) = delete;
   StoredMessage& operator=(const StoredMessage&) = delete;
 
- private:
-  friend class MessageRef;
+  // These are for MessageRef.
+  void Retain() noexcept { ++holders_; }
+  void Release() noexcept {
+    if (--holders_ == 0) Destroy();
+  }
+  [[nodiscard]] const std::uint32_t& holders() const noexcept { return holders_; }
+  [[nodiscard]] std::uint32_t allocated_bytes() const noexcept { return size_; }
 
+ private:
   StoredMessage(const mqtt::MessageView& view, std::uint32_t size)
       : view_{{}, {}, {}, {}, view.expiry_s, view.qos, view.retain}, size_(size) {}
   ~StoredMessage() = default;
@@ -53,7 +59,7 @@ class MessageRef {
   explicit MessageRef(const mqtt::MessageView& view, const SharedBytes& shared_payload = {})
       : message_(StoredMessage::Make(view, shared_payload)) {}
   MessageRef(const MessageRef& other) noexcept : message_(other.message_) {
-    if (message_ != nullptr) ++message_->holders_;
+    if (message_ != nullptr) message_->Retain();
   }
   MessageRef(MessageRef&& other) noexcept : message_(std::exchange(other.message_, nullptr)) {}
   MessageRef& operator=(MessageRef other) noexcept {
@@ -61,7 +67,7 @@ class MessageRef {
     return *this;
   }
   ~MessageRef() {
-    if (message_ != nullptr && --message_->holders_ == 0) message_->Destroy();
+    if (message_ != nullptr) message_->Release();
   }
 
   // A message of its own with the same content, fit to move to another loop.
@@ -73,15 +79,15 @@ class MessageRef {
   void Prefetch() const noexcept { tern::Prefetch(message_, sizeof(StoredMessage) + 128); }
   // Covers only what the destructor reads.
   void PrefetchRelease() const noexcept {
-    if (message_ != nullptr) tern::Prefetch(&message_->holders_, sizeof(message_->holders_));
+    if (message_ != nullptr) tern::Prefetch(&message_->holders(), sizeof(std::uint32_t));
   }
 
   // This holder's part of the message's cost().
   [[nodiscard]] std::size_t EstimateMemory() const noexcept {
-    const SharedBytes& shared = message_->shared_payload_;
-    return (message_->size_ + shared.EstimateMemory()) / message_->holders_;
+    const SharedBytes& shared = message_->shared_payload();
+    return (message_->allocated_bytes() + shared.EstimateMemory()) / message_->holders();
   }
-  [[nodiscard]] bool is_unique() const noexcept { return message_->holders_ == 1; }
+  [[nodiscard]] bool is_unique() const noexcept { return message_->holders() == 1; }
   [[nodiscard]] const StoredMessage* operator->() const noexcept { return message_; }
   [[nodiscard]] const StoredMessage* get() const noexcept { return message_; }
   [[nodiscard]] explicit operator bool() const noexcept { return message_ != nullptr; }

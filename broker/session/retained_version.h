@@ -22,7 +22,7 @@ struct RetainedVersion {
   [[nodiscard]] bool IsAfter(const RetainedVersion& other) const noexcept {
     return std::tie(sequence, term, step) > std::tie(other.sequence, other.term, other.step);
   }
-  friend bool operator==(const RetainedVersion&, const RetainedVersion&) = default;
+  bool operator==(const RetainedVersion&) const = default;
 };
 
 // The newest version of each shard at some moment, sorted by shard. A shard is left out if it has

@@ -7,7 +7,7 @@
 #include "broker/mqtt/encoder.h"
 #include "broker/net/connection.h"
 #include "broker/net/reactor.h"
-#include "broker/session/negotiation.h"
+#include "broker/session/handshake/negotiation.h"
 
 namespace tern::session {
 

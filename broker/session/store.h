@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -72,6 +73,10 @@ struct SlotPick {
 
   [[nodiscard]] bool shared() const noexcept { return member < kSomebodyElse; }
 };
+
+[[nodiscard]] inline std::uint32_t HashClientId(std::string_view client_id) noexcept {
+  return static_cast<std::uint32_t>(std::hash<std::string_view>{}(client_id));
+}
 
 // Who published a message: for No Local, and for the shared strategy hash_client.
 struct Origin {

@@ -70,7 +70,7 @@ void UsageCollector::Count(const std::string& tenant, std::uint64_t drops, std::
   if (drops == 0) return;
   tenancy::Figures change = {};
   change[tenancy::figure::kDropped] = drops;
-  if (const auto account = ledger.Find(tenant)) ledger.Add(*account, change, now_ms);
+  if (const auto tally = ledger.Find(tenant)) ledger.Add(*tally, change, now_ms);
 }
 
 }  // namespace tern::replica

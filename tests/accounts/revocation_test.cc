@@ -345,7 +345,7 @@ class RandomBroker {
     if (!enforcement_pending_) return rig_->EnforceAccounts();
     // A busy reactor takes many turns to disconnect the clients, and a reload may come first.
     rig_->store().RefreshAccounts();
-    rig_->sessions().RefreshAccounts();
+    rig_->sessions().access().RefreshAccounts();
     rig_->Reload();
   }
 

@@ -10,7 +10,7 @@
 #include "broker/admin/overview/problem_kinds.h"
 #include "broker/admin/overview/problem_log.h"
 #include "broker/admin/overview/request_age.h"
-#include "broker/session/full_queues.h"
+#include "broker/session/observe/full_queues.h"
 
 namespace tern::admin {
 namespace {

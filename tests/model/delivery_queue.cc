@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/session/inflight.h"
+#include "broker/session/deliver/inflight.h"
 
 namespace tern::replica {
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "broker/routing/index.h"
-#include "broker/session/packet_id_set.h"
+#include "broker/session/publish/packet_id_set.h"
 #include "broker/session/store.h"
 #include "broker/session/subscription.h"
 #include "tests/model/delivery_queue.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "broker/mqtt/frame_builder.h"
-#include "broker/session/replay_limits.h"
+#include "broker/session/subscribe/replay_limits.h"
 #include "storage/base/check.h"
 
 namespace tern::replica {

@@ -9,6 +9,7 @@ tern_test(session
     access_test.cc
     bridge_client_test.cc
     client_history_test.cc
+    client_parts_test.cc
     connection_end_test.cc publish_window_test.cc
     delivery_test.cc
     group_commit_test.cc

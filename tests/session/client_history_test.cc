@@ -1,4 +1,4 @@
-#include "broker/session/client_history.h"
+#include "broker/session/observe/client_history.h"
 
 #include <gtest/gtest.h>
 

@@ -100,10 +100,12 @@ TEST_P(EveryEnd, LetsWhatWasReadTakeEffectInOrder) {
   rig_.HoldStore();
   script.SendBytes(std::string(burst.bytes()) + (ended_by == EndedBy::kGarbage ? "\xff\x01x" : ""));
   if (ended_by == EndedBy::kClose || ended_by == EndedBy::kDisconnectAndClose) script.Close();
-  if (ended_by == EndedBy::kTakeover) rig_.sessions().OnTakenOver(FindScript()->handle());
-  if (ended_by == EndedBy::kDrain) FindScript()->SendAway(Reason::kUseAnotherServer, "drained");
+  if (ended_by == EndedBy::kTakeover) rig_.sessions().events().OnTakenOver(FindScript()->handle());
+  if (ended_by == EndedBy::kDrain)
+    FindScript()->ending().SendAway(Reason::kUseAnotherServer, "drained");
   if (ended_by == EndedBy::kKick) {
-    FindScript()->Close(Reason::kAdministrativeAction, "kicked", net::CloseCause::kRequested);
+    FindScript()->ending().Close(Reason::kAdministrativeAction, "kicked",
+                                 net::CloseCause::kRequested);
   }
   rig_.Pass(seconds(3));
   rig_.GoOn();
@@ -137,7 +139,7 @@ TEST_F(ConnectionEnd, ATakeoverDoesNotOvertakeInputThatHasArrived_G4_G6) {
     Burst burst = Burst::OfManyRetained();
     script.SendUnread(burst.Add(mqtt::Disconnect{}).bytes());
     if (closes) script.Close();
-    rig_.sessions().OnTakenOver(FindScript()->handle());
+    rig_.sessions().events().OnTakenOver(FindScript()->handle());
     rig_.Settle();
     EXPECT_EQ(Watched(), burst.payloads()) << closes;
   }
@@ -175,7 +177,7 @@ TEST_F(ConnectionEnd, ADurableSubscribeBehindAPauseIsStored) {
   subscribe.subscriptions = mqtt::Subscriptions(std::span(&wanted, 1));
   rig_.HoldStore();
   script.SendBytes(Burst::OfManyRetained().Add(subscribe).bytes());
-  rig_.sessions().OnTakenOver(FindScript()->handle());
+  rig_.sessions().events().OnTakenOver(FindScript()->handle());
   rig_.Settle();
   rig_.GoOn();
   rig_.Connect("sender").Publish("mail", "hello", QoS::k1);
@@ -210,7 +212,7 @@ TEST_F(ConnectionEnd, AStoreThatDoesNotAnswerDelaysItForALimitedTime_G9) {
   const Burst burst = Burst::OfManyRetained();
   rig_.HoldStore();
   script.SendBytes(burst.bytes());
-  rig_.sessions().OnTakenOver(FindScript()->handle());
+  rig_.sessions().events().OnTakenOver(FindScript()->handle());
   rig_.Pass(seconds(9));
   ASSERT_NE(FindScript(), nullptr);
   rig_.Pass(seconds(2));
@@ -226,7 +228,7 @@ TEST_F(ConnectionEnd, UnprocessedMessagesAreLoggedWithTheirNumber) {
   Peer& script = ConnectScript();
   rig_.HoldStore();
   script.SendBytes(Burst().Publish("t/a", QoS::k1, true).Publish("t/b", QoS::k0).bytes());
-  FindScript()->Drop("cut off");
+  FindScript()->ending().Drop("cut off");
   rig_.GoOn();
   constexpr const char* kFields = "reason=unprocessed dropped=2\n";
   EXPECT_THAT(captured.Await(kFields),
@@ -251,7 +253,7 @@ TEST_F(ConnectionEnd, ANodeThatWasCutOffRoutesNothingMoreAndCountsIt_G8) {
   const Burst burst = Burst::OfManyRetained();
   rig_.HoldStore();
   script.SendBytes(burst.bytes());
-  FindScript()->Drop("cut off");
+  FindScript()->ending().Drop("cut off");
   rig_.GoOn();
   EXPECT_TRUE(Watched().empty());
   EXPECT_EQ(rig_.Dropped(DropReason::kUnprocessed), burst.payloads().size());

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/mqtt/frame_builder.h"
-#include "broker/session/handoff.h"
+#include "broker/session/route/handoff.h"
 
 namespace tern::session {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/net/worker_loop.h"
-#include "broker/session/outbox.h"
+#include "broker/session/route/outbox.h"
 #include "tests/session/rig.h"
 
 namespace tern::session {

@@ -472,7 +472,7 @@ TEST_F(HookIntercept, ADrainWaitsForTheAnswer) {
   Begin();
   Peer& p = rig_->Connect("p");
   p.Publish("in/a", "1", QoS::k1);
-  FindClient("p")->SendAway(Reason::kUseAnotherServer, "drained");
+  FindClient("p")->ending().SendAway(Reason::kUseAnotherServer, "drained");
   EXPECT_EQ(p.TakeDisconnect(), Reason::kUseAnotherServer);
   PassAll();
   EXPECT_THAT(Watched(), ElementsAre("in/a=1"));
@@ -507,7 +507,7 @@ TEST_F(HookIntercept, AnAnswerHasNoEffectWithoutALease_G8) {
     licence.SetUntil(0);
     PassAll();
     EXPECT_GT(status().queued_bytes, 0U);
-    if (!returns) FindClient("p")->Drop("cut off");
+    if (!returns) FindClient("p")->ending().Drop("cut off");
     licence.SetUntil(UINT64_MAX);
     EXPECT_EQ(TakeAcks(p).size(), returns ? 1U : 0U);
     EXPECT_EQ(Watched().size(), returns ? 1U : 0U);
@@ -517,7 +517,7 @@ TEST_F(HookIntercept, AnAnswerHasNoEffectWithoutALease_G8) {
 TEST_F(HookIntercept, DropsAreTraced) {
   Begin();
   const auto trace = std::make_shared<Trace>("p", "", 10);
-  rig_->sessions().tracer().Use({trace});
+  rig_->sessions().recorder().tracer().Use({trace});
   rig_->Connect("p").Publish("in/a", "1");
   calls().Answer(MakeAction(PublishAction::kDrop));
   rig_->Settle();
@@ -556,7 +556,7 @@ TEST_F(HookIntercept, ABridgeIsInterceptedAndClosedByAFailure_G1_G4) {
   Peer& bridge = rig_->Open();
   auto identity = std::make_shared<auth::Identity>();
   identity->client_id = "$bridge/up";
-  FindClient("")->LogInBridge({identity, {}, 10, 10});
+  FindClient("")->handshake()->LogInBridge({identity, {}, 10, 10});
   PacketBytes()
       .Publish("in/a", "1", 1)
       .Publish("in/a", "2", 2)

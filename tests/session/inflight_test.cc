@@ -1,4 +1,4 @@
-#include "broker/session/inflight.h"
+#include "broker/session/deliver/inflight.h"
 
 #include <gtest/gtest.h>
 

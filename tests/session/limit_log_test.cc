@@ -1,5 +1,5 @@
 // The warnings about limits stay within their rate.
-#include "broker/session/limit_log.h"
+#include "broker/session/observe/limit_log.h"
 
 #include <gtest/gtest.h>
 

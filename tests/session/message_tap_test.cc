@@ -1,5 +1,5 @@
 // What a tap copies, and its bounds.
-#include "broker/session/message_tap.h"
+#include "broker/session/observe/message_tap.h"
 
 #include <gtest/gtest.h>
 

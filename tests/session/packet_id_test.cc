@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/mqtt/encoder.h"
-#include "broker/session/inflight.h"
+#include "broker/session/deliver/inflight.h"
 #include "tests/session/rig.h"
 
 namespace tern::session {

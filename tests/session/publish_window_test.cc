@@ -42,7 +42,7 @@ std::uint64_t CountWaitingPublishes(const config::Mqtt& settings, int clients = 
     while (writer->TakeAck()) ++acknowledged;
   }
   EXPECT_EQ(acknowledged, clients * burst);
-  EXPECT_EQ(rig.sessions().unanswered().publishes, 0U);
+  EXPECT_EQ(rig.sessions().backpressure().unanswered().publishes, 0U);
   return waiting;
 }
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/session/replay_limits.h"
+#include "broker/session/subscribe/replay_limits.h"
 #include "broker/store/retained/recent_writes.h"
 #include "tests/session/rig.h"
 

@@ -373,7 +373,7 @@ Peer& Rig::Connect(std::string_view client_id, mqtt::Version version, bool clean
 
 void Rig::UseAccess(const auth::AccessSet& access) {
   const auto set = std::make_shared<const auth::AccessSet>(access);
-  for (const auto& sessions : sessions_) sessions->UseAccess(set);
+  for (const auto& sessions : sessions_) sessions->access().UseFiles(set);
   store_->UseAccess(set);
   Settle();
 }
@@ -385,12 +385,12 @@ void Rig::Reload() {
 
 void Rig::EnforceAccounts() {
   store_->RefreshAccounts();
-  for (const auto& sessions : sessions_) sessions->EnforceAccounts([] {});
+  for (const auto& sessions : sessions_) sessions->access().EnforceAccounts([] {});
   Settle();
 }
 
 void Rig::UseRates(const PublishRates& rates) {
-  for (const auto& sessions : sessions_) sessions->UseRates(rates);
+  for (const auto& sessions : sessions_) sessions->backpressure().UseRates(rates);
   Settle();
 }
 

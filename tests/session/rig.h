@@ -23,7 +23,7 @@
 #include "broker/net/reactor.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
-#include "broker/session/outbox.h"
+#include "broker/session/route/outbox.h"
 #include "broker/session/sessions.h"
 #include "broker/store/loop/shard_loops.h"
 #include "broker/store/loop/store_link.h"

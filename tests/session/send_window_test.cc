@@ -1,5 +1,5 @@
 // The in-flight window that grows: SendWindow against a model of a client, then in a broker.
-#include "broker/session/send_window.h"
+#include "broker/session/deliver/send_window.h"
 
 #include <gtest/gtest.h>
 

@@ -8,7 +8,7 @@
 #include <tuple>
 #include <vector>
 
-#include "broker/session/member_scopes.h"
+#include "broker/session/subscribe/member_scopes.h"
 #include "tests/session/rig.h"
 
 namespace tern::session {

@@ -1,5 +1,5 @@
 // What a trace tells of messages, step by step, and that it is bounded.
-#include "broker/session/trace.h"
+#include "broker/session/observe/trace.h"
 
 #include <gtest/gtest.h>
 
@@ -39,7 +39,7 @@ std::shared_ptr<Trace> Begin(Rig& rig, const std::string& client_id, const std::
                              std::uint32_t events_max = 100, std::uint32_t reactors = 1) {
   auto trace = std::make_shared<Trace>(client_id, filter, events_max);
   for (std::uint32_t reactor = 0; reactor < reactors; ++reactor) {
-    rig.sessions(reactor).tracer().Use({trace});
+    rig.sessions(reactor).recorder().tracer().Use({trace});
   }
   for (replica::Store* const store : rig.store().shared().stores) {
     for (const auto& shard : store->own_shards()) shard->leader().Edit().tracer().Use({trace});
@@ -138,8 +138,8 @@ TEST(Tracing, IsSilentWhenNobodyAsks) {
   Peer& subscriber = rig.Connect("s");
   subscriber.Subscribe("t", QoS::k1);
   const auto trace = Begin(rig, "", "t");
-  rig.sessions().tracer().Use({});
-  EXPECT_FALSE(rig.sessions().tracer().on());
+  rig.sessions().recorder().tracer().Use({});
+  EXPECT_FALSE(rig.sessions().recorder().tracer().on());
   rig.Connect("p").Publish("t", "x", QoS::k1);
   EXPECT_EQ(Told(*trace), Steps());
 }

@@ -43,7 +43,7 @@ class WillTest : public testing::Test {
     return SendAway(peer);
   }
   Peer& SendAway(Peer& peer) {
-    Doomed().SendAway(mqtt::Reason::kUseAnotherServer, "drained");
+    Doomed().ending().SendAway(mqtt::Reason::kUseAnotherServer, "drained");
     EXPECT_EQ(peer.TakeDisconnect(), mqtt::Reason::kUseAnotherServer);
     EXPECT_TRUE(peer.closed());
     return peer;
@@ -82,7 +82,8 @@ TEST_F(WillTest, AKickClosesNobodyWhoseGoodbyeIsNotRecorded_G6) {
   Peer& peer = rig_.Connect(WithWill(0, 0));
   rig_.HoldStore();
   peer.Send(mqtt::Disconnect{});
-  Doomed().Close(mqtt::Reason::kAdministrativeAction, "kicked", net::CloseCause::kRequested);
+  Doomed().ending().Close(mqtt::Reason::kAdministrativeAction, "kicked",
+                          net::CloseCause::kRequested);
   EXPECT_FALSE(peer.closed());
   rig_.GoOn();
   EXPECT_TRUE(peer.closed());

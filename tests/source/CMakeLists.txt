@@ -3,7 +3,7 @@ add_test(NAME source.layers
   COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/layers_test.py
           ${PROJECT_SOURCE_DIR} ${TERN_LAYERS})
 
-foreach(subject banned folders format markers packages pages scripts seeds tools words)
+foreach(subject banned class_size folders format markers packages pages scripts seeds tools words)
   add_test(NAME source.${subject}
     COMMAND ${TERN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${subject}_test.py ${PROJECT_SOURCE_DIR})
   set_tests_properties(source.${subject} PROPERTIES

@@ -1,7 +1,8 @@
 """Every #include of ours must be allowed by the DEPS of the folder's tern_library().
 
 Usage: layers_test.py SOURCE_DIR LAYERS_FILE, where a line of LAYERS_FILE is
-"target folder : target target ...", written by CMake at configure time.
+"target folder : target target ...", written by CMake at configure time. A folder that has no
+CMakeLists.txt is a part of the library above it.
 """
 
 import pathlib
@@ -32,6 +33,11 @@ def reachable(target, deps_of):
     return seen
 
 
+def find_library_folder(source, path):
+    folder = path.parent
+    return str((folder if (folder / "CMakeLists.txt").exists() else folder.parent).relative_to(source))
+
+
 def main():
     source = pathlib.Path(sys.argv[1])
     folder_of, deps_of = read_layers(pathlib.Path(sys.argv[2]))
@@ -49,7 +55,7 @@ def main():
         for path in sorted((source / layer).rglob("*")):
             if path.suffix not in (".h", ".cc"):
                 continue
-            folder = str(path.parent.relative_to(source))
+            folder = find_library_folder(source, path)
             if folder not in target_of:
                 wrong.append(f"{folder}: holds {path.name} but is no tern_library()")
                 continue
@@ -64,7 +70,7 @@ def main():
                     continue
                 if not (source / included).is_file():
                     wrong.append(f"{path.relative_to(source)}:{number}: \"{included}\" is not a path from the top")
-                elif str(pathlib.PurePath(included).parent) not in allowed:
+                elif find_library_folder(source, source / included) not in allowed:
                     wrong.append(f"{path.relative_to(source)}:{number}: {folder} may not include \"{included}\"")
 
     print(f"{checked} includes of {len(deps_of)} folders checked")

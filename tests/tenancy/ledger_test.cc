@@ -208,11 +208,11 @@ TEST_F(Ledgers, NodesShareARateByTheirPublishers) {
       for (int ms = 0; ms < 10'000; ++ms, Pass(1)) {
         for (std::size_t node = 0; node < 3; ++node) {
           if (publishers[node] == 0 || now_ms_ < wake_ms[node]) continue;
-          Account& account = *At(node).Find("acme");
+          Tally& tally = *At(node).Find("acme");
           Credit& credit = credits[node];
-          At(node).SetPaused(account, credit, publishers[node], now_ms_);
+          At(node).SetPaused(tally, credit, publishers[node], now_ms_);
           wake_ms[node] =
-              now_ms_ + At(node).Draw(account, credit, {credit.tokens[0] + 1, 0}, now_ms_);
+              now_ms_ + At(node).Draw(tally, credit, {credit.tokens[0] + 1, 0}, now_ms_);
         }
       }
       const auto due = static_cast<double>(10 * rate);
@@ -226,6 +226,18 @@ TEST_F(Ledgers, NodesShareARateByTheirPublishers) {
       }
       EXPECT_NEAR(sum, due, 0.07 * due);
     }
+  }
+}
+
+TEST_F(Ledgers, EveryNodeKnowsWhichRateABurstHasUsedUp) {
+  Start({.publish_rate = 150, .publish_bytes_rate = 1'000'000});
+  for (const auto& [bytes, rate] : {std::pair{10U, kMessageRate}, {100'000U, kByteRate}}) {
+    Credit credit;
+    while (At(0).Draw(*At(0).Find("acme"), credit, {1, bytes}, now_ms_) == 0) {
+      credit.tokens = {credit.tokens[0] - 1, credit.tokens[1] - bytes};
+    }
+    Pass(2000);
+    for (std::size_t node = 0; node < 3; ++node) EXPECT_EQ(At(node).Read("acme").scarce_rate, rate);
   }
 }
 

@@ -1,4 +1,4 @@
-#include "broker/session/qos0_turns.h"
+#include "broker/session/deliver/qos0_turns.h"
 
 #include <gtest/gtest.h>
 

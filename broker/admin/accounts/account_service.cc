@@ -149,7 +149,7 @@ void AccountService::MaybeStartRound() {
   store.PostToAll([finish](replica::ShardLoop& /*loop*/) { finish(); });
   for (const auto& sessions : environment_.node->reactors()) {
     sessions->reactor().PostCall(
-        [sessions = sessions.get(), finish] { sessions->EnforceAccounts(finish); });
+        [sessions = sessions.get(), finish] { sessions->access().EnforceAccounts(finish); });
   }
 }
 

@@ -37,7 +37,8 @@ ClientSlice ReadClients(const session::Sessions& sessions, std::uint32_t from,
   ClientSlice slice;
   for (slice.next = from; slice.next < end && slice.clients.size() < wanted; ++slice.next) {
     if (clients[slice.next] == nullptr) continue;
-    if (auto facts = clients[slice.next]->Facts()) slice.clients.push_back(std::move(*facts));
+    if (auto facts = session::GetFacts(*clients[slice.next]))
+      slice.clients.push_back(std::move(*facts));
   }
   slice.done = slice.next >= clients.size();
   return slice;
@@ -153,7 +154,7 @@ Outcome WithClient(NodeCalls& node, const std::string& client_id, Use use) {
 Outcome GetOwnClient(NodeCalls& node, const v1::GetClientRequest& request, v1::Client& answer) {
   const auto found = std::make_shared<std::vector<ClientFacts>>();
   Outcome outcome = WithClient(node, request.client_id(), [found](const session::Client& client) {
-    if (auto facts = client.Facts()) found->push_back(std::move(*facts));
+    if (auto facts = session::GetFacts(client)) found->push_back(std::move(*facts));
     return !found->empty();
   });
   if (!outcome.done()) return outcome;
@@ -215,8 +216,8 @@ void WriteClientRow(const NodeCalls& node, const ClientFacts& facts, v1::Client&
 
 Outcome KickClient(NodeCalls& node, const std::string& client_id) {
   return WithClient(node, client_id, [](session::Client& client) {
-    client.Close(mqtt::Reason::kAdministrativeAction, "disconnected by an administrator",
-                 net::CloseCause::kRequested);
+    client.ending().Close(mqtt::Reason::kAdministrativeAction, "disconnected by an administrator",
+                          net::CloseCause::kRequested);
     return true;
   });
 }

@@ -13,7 +13,7 @@
 
 #include "broker/net/loop.h"
 #include "broker/net/timer_wheel.h"
-#include "broker/session/message_tap.h"
+#include "broker/session/observe/message_tap.h"
 #include "storage/base/counter.h"
 
 namespace tern::admin {

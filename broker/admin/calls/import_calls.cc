@@ -11,7 +11,7 @@
 #include "broker/admin/calls/retained.h"
 #include "broker/admin/calls/stored_message.h"
 #include "broker/mqtt/topic.h"
-#include "broker/session/inflight.h"
+#include "broker/session/deliver/inflight.h"
 #include "broker/store/leader/subscriber_lists.h"
 #include "broker/streams/definitions/validation.h"
 #include "broker/streams/subscription.h"

@@ -73,7 +73,7 @@ std::vector<Feeds::Source> NodeCalls::ListFeedSources() {
   std::vector<Feeds::Source> sources;
   sources.push_back({&client_.loop(), {&client_.tracer().taps()}});
   for (const auto& sessions : reactors_) {
-    sources.push_back({&sessions->reactor(), {&sessions->tracer().taps()}});
+    sources.push_back({&sessions->reactor(), {&sessions->recorder().tracer().taps()}});
   }
   for (const auto& each : store_.all()) {
     sources.push_back({&each->loop(), {}});
@@ -93,7 +93,7 @@ void NodeCalls::UseTraces(const Traces::Set& running) {
   client_.tracer().Use(running);
   for (const auto& sessions : reactors_) {
     sessions->reactor().PostCall(
-        [sessions = sessions.get(), running] { sessions->tracer().Use(running); });
+        [sessions = sessions.get(), running] { sessions->recorder().tracer().Use(running); });
   }
   store_.PostToAll([running](replica::ShardLoop& each) {
     for (const auto& shard : each.store().own_shards())

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/admin/calls/stored_message.h"
-#include "broker/session/inflight.h"
+#include "broker/session/deliver/inflight.h"
 #include "broker/store/state/rows.h"
 #include "storage/table/keys.h"
 

@@ -29,11 +29,13 @@ QuotaState::QuotaState(tenancy::Ledger& ledger, const tenancy::Tenant& tenant)
                : static_cast<double>(used[quota]) / static_cast<double>(limits[quota]);
   };
   // Rates hold within 10 %, and the API is rejected instead of paused.
-  const tenancy::Quota rate = get_load(tenancy::kMessageRate) > get_load(tenancy::kByteRate)
-                                  ? tenancy::kMessageRate
-                                  : tenancy::kByteRate;
-  is_reached[rate] =
-      limits[rate] != 0 && (usage.totals[figure::kPaused] != 0 || get_load(rate) >= 0.9);
+  tenancy::Quota rate = get_load(tenancy::kMessageRate) > get_load(tenancy::kByteRate)
+                            ? tenancy::kMessageRate
+                            : tenancy::kByteRate;
+  // The measured second may be empty, as when a burst has just begun.
+  const bool is_paused = usage.totals[figure::kPaused] != 0;
+  if (is_paused) rate = usage.scarce_rate;
+  is_reached[rate] = limits[rate] != 0 && (is_paused || get_load(rate) >= 0.9);
   tenancy::FullTenants full;
   ledger.Refresh(full);
   is_reached[tenancy::kStoredBytes] = full.Contains(tenancy::QualifyTopic(tenant.name, "any"));
@@ -65,10 +67,10 @@ std::string QuotaState::DescribeOtherQuotas() const {
     text.append(text.empty() ? "" : "; and ").append(tenancy::kQuotaKeys[quota]);
     const bool is_rate = quota >= tenancy::kCountQuotas;
     const bool is_paused = is_rate && usage.totals[tenancy::figure::kPaused] != 0;
-    // A publisher that pays for a large message sends nothing in the second that is measured.
     text.append(" (").append(is_paused ? "all" : std::to_string(used[quota])).append(" of ");
     text.append(std::to_string(limits[quota])).append("), so ");
-    text.append(is_rate && !is_paused ? "it has little room for a higher rate" : kEffects[quota]);
+    const bool is_only_near = is_rate && !is_paused && used[quota] < limits[quota];
+    text.append(is_only_near ? "it has little room for a higher rate" : kEffects[quota]);
   }
   return text;
 }

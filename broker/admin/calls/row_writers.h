@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/admin/calls/node_calls.h"
-#include "broker/session/client_facts.h"
+#include "broker/session/observe/client_facts.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {

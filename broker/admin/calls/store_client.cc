@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/session/publication.h"
+#include "broker/session/route/publication.h"
 
 namespace tern::admin {
 namespace {

@@ -58,7 +58,7 @@ SubscriptionSlice ReadEphemeral(const session::Sessions& sessions, const Subscri
     session::Client* client = clients[from.slot].get();
     if (!only.empty() && (client == nullptr || client->client_id() != only)) break;
     const bool is_wanted = client != nullptr && client->client_id().starts_with(query.prefix());
-    auto* subscriptions = is_wanted ? client->subscriptions() : nullptr;
+    auto* subscriptions = is_wanted ? client->subscriptions.get() : nullptr;
     const std::uint32_t places = subscriptions != nullptr ? subscriptions->places() : 0;
     for (; from.place < places; ++from.place) {
       if (slice.found.size() == wanted || ++steps > kSliceSteps) {

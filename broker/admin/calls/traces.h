@@ -15,7 +15,7 @@
 
 #include "broker/net/loop.h"
 #include "broker/net/timer_wheel.h"
-#include "broker/session/trace.h"
+#include "broker/session/observe/trace.h"
 
 namespace tern::admin {
 

@@ -15,9 +15,9 @@
 #include "broker/admin/explain/stream_match.h"
 #include "broker/admin/streams/shard_rpc.h"
 #include "broker/auth/accounts.h"
-#include "broker/session/client.h"
-#include "broker/session/client_history.h"
-#include "broker/session/stream_access.h"
+#include "broker/session/client_rights.h"
+#include "broker/session/observe/client_history.h"
+#include "broker/session/streams/stream_access.h"
 #include "broker/store/leader/stuck_sessions.h"
 #include "broker/store/state/will_owner.h"
 
@@ -159,7 +159,8 @@ v1::InspectClientResponse InspectConnection(NodeCalls& node, session::Sessions& 
     use.set_acl_file(options.policy.files.acl);
     use.set_max_qos(options.max_qos);
   };
-  const session::ClientHistory::Record history = sessions.history().Find(request.client_id());
+  const session::ClientHistory::Record history =
+      sessions.recorder().history().Find(request.client_id());
   WriteHistory(history, sessions.reactor(), node.name(), report);
   if (history.disconnect) {
     add_listener(history.disconnect->listener,
@@ -167,18 +168,19 @@ v1::InspectClientResponse InspectConnection(NodeCalls& node, session::Sessions& 
   }
   const session::Client* const client = connection ? sessions.Find(connection) : nullptr;
   const std::optional<session::ClientFacts> facts =
-      client != nullptr ? client->Facts() : std::nullopt;
+      client != nullptr ? session::GetFacts(*client) : std::nullopt;
   if (!facts) return response;
   add_listener(facts->listener_index, INT64_MAX);
   WriteClientRow(node, *facts, *report.mutable_connection());
-  WriteRights(node, sessions.gate(), *client->GetIdentity(), request.topic(), report);
-  if (report.may_publish().allowed() && request.qos() != 0 && sessions.disk_full()) {
+  WriteRights(node, sessions.gate(), *session::GetIdentity(*client), request.topic(), report);
+  if (report.may_publish().allowed() && request.qos() != 0 &&
+      sessions.backpressure().is_disk_full()) {
     const std::string owner = node.disk().full() ? "its" : "another";
     DenyAccess("the disk of " + owner + " node is full, so only QoS 0 is accepted",
                *report.mutable_may_publish());
   }
   if (report.may_publish().allowed() && request.qos() != 0 &&
-      sessions.IsTenantFull(request.topic())) {
+      sessions.tenants().IsFull(request.topic())) {
     DenyAccess("cannot store the message: " + DescribeFullTenant(node, request.topic()),
                *report.mutable_may_publish());
   }
@@ -198,7 +200,7 @@ bool FindKnownClients(NodeCalls& node, const std::vector<std::string>& ids,
   for (const auto& each : node.reactors()) {
     const auto recorded = Ask(each->reactor(), [&sessions = *each, left = ids]() mutable {
       std::erase_if(left, [&sessions](const std::string& id) {
-        const session::ClientHistory::Record record = sessions.history().Find(id);
+        const session::ClientHistory::Record record = sessions.recorder().history().Find(id);
         return !record.disconnect && !record.refusal;
       });
       return left;

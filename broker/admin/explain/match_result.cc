@@ -6,7 +6,7 @@
 #include "broker/admin/explain/stream_match.h"
 #include "broker/admin/explain/summary.h"
 #include "broker/mqtt/topic.h"
-#include "broker/session/counters.h"
+#include "broker/session/observe/counters.h"
 #include "broker/session/reserved_ids.h"
 #include "broker/streams/subscription.h"
 #include "broker/tenancy/names.h"

@@ -16,7 +16,7 @@
 #include "broker/admin/explain/near_miss.h"
 #include "broker/auth/access_decision.h"
 #include "broker/mqtt/protocol.h"
-#include "broker/session/client_facts.h"
+#include "broker/session/observe/client_facts.h"
 #include "broker/streams/catalog.h"
 #include "ternmq/admin/v1/explain.pb.h"
 

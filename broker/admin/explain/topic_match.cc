@@ -10,8 +10,8 @@
 #include "broker/admin/explain/match_result.h"
 #include "broker/admin/explain/refusal.h"
 #include "broker/admin/streams/shard_rpc.h"
-#include "broker/session/client.h"
-#include "broker/session/stream_access.h"
+#include "broker/session/client_rights.h"
+#include "broker/session/streams/stream_access.h"
 #include "broker/store/protocol/shard_map.h"
 
 namespace tern::admin {
@@ -27,8 +27,7 @@ constexpr int kSlowConnectionsMax = 1000;
 
 // Under the mount point site/, the filter # matches site and site/, which have no local name.
 bool IsMountPointItself(const session::Client& client, std::string_view topic) {
-  const session::Mount* const mount = client.mount();
-  return mount != nullptr && !mount->Contains(topic) && mount->Contains(std::string(topic) + "/x");
+  return !client.mount.Contains(topic) && client.mount.Contains(std::string(topic) + "/x");
 }
 
 class ConnectedSubscriber final : public MatchedSubscriber {
@@ -37,21 +36,21 @@ class ConnectedSubscriber final : public MatchedSubscriber {
       : client_(client), gate_(gate), topic_(topic) {}
 
   [[nodiscard]] Facts GetFacts() const override {
-    return {client_.GetView().value_or(session::ClientView()).user_name, true, false};
+    return {session::GetView(client_).value_or(session::ClientView()).user_name, true, false};
   }
   [[nodiscard]] bool MayRead() const override {
-    return gate_.Authorize(*client_.GetIdentity(), auth::Action::kReceive, topic_);
+    return gate_.Authorize(*session::GetIdentity(client_), auth::Action::kReceive, topic_);
   }
   [[nodiscard]] bool MayUseStream(std::string_view subscription) const override {
-    return session::HasStreamAccess(gate_, *client_.GetIdentity(), subscription);
+    return session::HasStreamAccess(gate_, *session::GetIdentity(client_), subscription);
   }
   void ExplainReadAccess(v1::Recipient& row) const override {
     WriteAccessDecision(
-        auth::ExplainAccess(gate_, *client_.GetIdentity(), auth::Action::kReceive, topic_),
+        auth::ExplainAccess(gate_, *session::GetIdentity(client_), auth::Action::kReceive, topic_),
         *row.mutable_may_read());
   }
   [[nodiscard]] session::Forecast Forecast(mqtt::QoS qos) const override {
-    return client_.ForecastDelivery(qos, topic_);
+    return client_.outbound.ForecastDelivery(qos, topic_);
   }
 
  private:
@@ -86,10 +85,10 @@ class ConnectionMatch {
   std::size_t Visit(session::Client& client, const auth::Gate& gate) {
     const v1::ExplainMessageRequest& query = result_.query();
     if (!query.to().empty() && client.client_id() != query.to()) return 0;
-    const std::optional<session::ClientView> view = client.GetView();
+    const std::optional<session::ClientView> view = session::GetView(client);
     if (!view) return 0;
     if (view->durable) ReportDurable(client, gate);
-    session::EphemeralSubscriptions* const subscriptions = client.subscriptions();
+    session::EphemeralSubscriptions* const subscriptions = client.subscriptions.get();
     if (subscriptions == nullptr || IsMountPointItself(client, query.topic())) return 0;
     for (std::uint32_t place = 0; place < subscriptions->places(); ++place) {
       if (const auto each = subscriptions->At(place)) {
@@ -104,9 +103,10 @@ class ConnectionMatch {
   }
 
   void ReportDurable(const session::Client& client, const auth::Gate& gate) {
-    const bool drops_qos0 = client.ForecastDelivery(mqtt::QoS::k0, {}) == Forecast::kSlowSubscriber;
+    const bool drops_qos0 =
+        client.outbound.ForecastDelivery(mqtt::QoS::k0, {}) == Forecast::kSlowSubscriber;
     const bool is_hidden = IsMountPointItself(client, result_.query().topic());
-    if (!client.is_own_bridge() &&
+    if (!client.is_own_bridge &&
         ((!drops_qos0 && !is_hidden) || durable_.size() >= kSlowConnectionsMax))
       return;
     v1::ConnectionFacts& facts = *durable_.Add();
@@ -114,9 +114,9 @@ class ConnectionMatch {
     facts.set_drops_qos0(drops_qos0);
     if (is_hidden)
       facts.mutable_may_read()->set_detail("denied: the topic is outside its mount point");
-    if (!client.is_own_bridge()) return;
-    WriteAccessDecision(auth::ExplainAccess(gate, *client.GetIdentity(), auth::Action::kReceive,
-                                            result_.query().topic()),
+    if (!client.is_own_bridge) return;
+    WriteAccessDecision(auth::ExplainAccess(gate, *session::GetIdentity(client),
+                                            auth::Action::kReceive, result_.query().topic()),
                         *facts.mutable_may_read());
   }
 

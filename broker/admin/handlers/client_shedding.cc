@@ -40,13 +40,13 @@ bool ScanForShedding(session::Sessions& sessions, const v1::ShedClientsRequest& 
   const std::size_t end = std::min(clients.size(), scan.slot + kShedSlotsPerTurn);
   for (; scan.slot < end; ++scan.slot) {
     const session::Client* const client = clients[scan.slot].get();
-    if (client == nullptr || client->ending() || client->is_own_bridge()) continue;
-    const auto view = client->GetView();
+    if (client == nullptr || client->is_ending() || client->is_own_bridge) continue;
+    const auto view = session::GetView(*client);
     if (!view) continue;
     ++scan.clients;
     if (client->opened_ms() + request.age_ms_min() > sessions.now_ms()) continue;
     // A move publishes the will, and an ephemeral session misses messages meanwhile.
-    const std::size_t cost = (client->has_will() ? 2U : 0U) + (view->durable ? 0U : 1U);
+    const std::size_t cost = (client->has_will ? 2U : 0U) + (view->durable ? 0U : 1U);
     const std::uint32_t rank = scan.movable_by_cost[cost]++;
     if (rank < request.count()) {
       scan.candidates.push_back({{cost, rank}, &sessions, client->handle()});
@@ -62,9 +62,9 @@ std::uint32_t DisconnectForRebalance(session::Sessions& sessions,
   std::uint32_t count = 0;
   for (const net::ConnectionHandle handle : handles) {
     session::Client* const client = sessions.Find(handle);
-    if (client == nullptr || client->ending()) continue;
-    client->SendAway(mqtt::Reason::kUseAnotherServer,
-                     "the cluster is rebalancing its clients; connect again");
+    if (client == nullptr || client->is_ending()) continue;
+    client->ending().SendAway(mqtt::Reason::kUseAnotherServer,
+                              "the cluster is rebalancing its clients; connect again");
     ++count;
   }
   return count;

@@ -17,7 +17,7 @@
 #include "broker/admin/sinks/sink_report.h"
 #include "broker/admin/streams/stream_status.h"
 #include "broker/admission/process_limits.h"
-#include "broker/session/full_queues.h"
+#include "broker/session/observe/full_queues.h"
 #include "broker/store/membership/cluster_membership.h"
 
 namespace tern::admin {

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "broker/admin/metrics.h"
-#include "broker/session/topic_counters.h"
+#include "broker/session/observe/topic_counters.h"
 
 namespace tern::admin {
 

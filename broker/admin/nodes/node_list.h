@@ -25,7 +25,7 @@ class NodeList {
 
   virtual ~NodeList() = default;
 
-  // It can never have peers. That selects wording and answers, but no other path.
+  // It can never have peers. README.md of broker/admin lists what differs then.
   [[nodiscard]] virtual bool is_standalone() const { return false; }
   // Those that have not left, sorted by name.
   virtual Outcome ListMembers(std::vector<Member>& members) = 0;

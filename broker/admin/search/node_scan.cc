@@ -58,7 +58,7 @@ class ConnectionScan {
 
  private:
   void Visit(const session::Client& client) {
-    const std::optional<session::ClientView> view = client.GetView();
+    const std::optional<session::ClientView> view = session::GetView(client);
     if (!view || !(view->durable ? query_.durable : query_.ephemeral)) return;
     if (!query_.MatchesNames(view->client_id, view->user_name)) return;
     if (query_.network && !query_.network->Contains(*view->peer)) return;
@@ -228,7 +228,8 @@ Outcome ReadDetails(NodeCalls& node, const v1::ScanRequest& request, v1::ScanRes
     const auto read = [&node, &sessions](net::ConnectionHandle handle, v1::ScanResponse& rows) {
       const session::Client* const client = sessions.Find(handle);
       if (client == nullptr) return;
-      if (const auto facts = client->Facts()) WriteClientRow(node, *facts, *rows.add_clients());
+      if (const auto facts = session::GetFacts(*client))
+        WriteClientRow(node, *facts, *rows.add_clients());
     };
     if (!ReadEach(sessions.reactor(), std::move(by_reactor[i]), read, response)) return TooSlow();
   }

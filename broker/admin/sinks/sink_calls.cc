@@ -12,7 +12,7 @@
 #include "broker/admin/streams/definition_calls.h"
 #include "broker/admin/streams/stream_calls.h"
 #include "broker/admin/streams/stream_status.h"
-#include "broker/session/stream_subscriptions.h"
+#include "broker/session/streams/stream_subscriptions.h"
 #include "broker/sink/position.h"
 #include "broker/streams/subscription.h"
 

@@ -12,7 +12,7 @@
 #include "broker/admin/streams/stream_status.h"
 #include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"
-#include "broker/session/stream_subscriptions.h"
+#include "broker/session/streams/stream_subscriptions.h"
 #include "broker/tenancy/names.h"
 
 namespace tern::admin {

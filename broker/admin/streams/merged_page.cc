@@ -11,7 +11,7 @@
 #include "broker/admin/streams/stream_status.h"
 #include "broker/auth/publisher.h"
 #include "broker/mqtt/topic.h"
-#include "broker/session/stream_subscriptions.h"
+#include "broker/session/streams/stream_subscriptions.h"
 #include "broker/streams/subscription.h"
 
 namespace tern::admin {

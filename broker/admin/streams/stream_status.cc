@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/session/stream_subscriptions.h"
+#include "broker/session/streams/stream_subscriptions.h"
 
 namespace tern::admin {
 

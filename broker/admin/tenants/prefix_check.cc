@@ -9,7 +9,7 @@
 #include "broker/admin/tenants/shard_scan.h"
 #include "broker/auth/access_decision.h"
 #include "broker/mqtt/topic.h"
-#include "broker/session/client.h"
+#include "broker/session/client_rights.h"
 #include "broker/tenancy/names.h"
 
 namespace tern::admin {
@@ -56,13 +56,13 @@ Outcome CheckPrefixOnReactor(session::Sessions& sessions, const auth::Accounts& 
       return ReportPrefixUse("client " + std::string(client->client_id()) +
                              " is connected; give it another client identifier");
     }
-    auto* const subscriptions = client->subscriptions();
+    auto* const subscriptions = client->subscriptions.get();
     for (std::uint32_t i = 0; subscriptions != nullptr && i < subscriptions->places();
          ++i, ++steps) {
       const auto subscription = subscriptions->At(i);
       if (!subscription) continue;
       Outcome outcome = CheckPrefixOfFilter(sessions.gate(), next, subscription->text,
-                                            [client] { return client->GetIdentity(); });
+                                            [client] { return session::GetIdentity(*client); });
       if (!outcome.done()) return outcome;
     }
   }

@@ -21,7 +21,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/session/counters.h"
+#include "broker/session/observe/counters.h"
 #include "broker/store/forward/end_window.h"
 #include "broker/store/forward/open_calls.h"
 #include "broker/store/forward/short_queue.h"

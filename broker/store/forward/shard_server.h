@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "broker/session/counters.h"
+#include "broker/session/observe/counters.h"
 #include "broker/store/body/body_receiver.h"
 #include "broker/store/forward/event_stream.h"
 #include "broker/store/forward/request_codec.h"

@@ -8,10 +8,10 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/session/client_history.h"
-#include "broker/session/limit_log.h"
-#include "broker/session/publisher.h"
-#include "broker/session/trace.h"
+#include "broker/session/observe/client_history.h"
+#include "broker/session/observe/limit_log.h"
+#include "broker/session/observe/trace.h"
+#include "broker/session/route/publisher.h"
 #include "broker/store/leader/earlier_picks.h"
 #include "broker/store/leader/leader_output.h"
 #include "broker/store/leader/led_session.h"

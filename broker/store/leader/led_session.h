@@ -15,9 +15,9 @@
 
 #include "broker/net/connection_handle.h"
 #include "broker/routing/destination.h"
-#include "broker/session/inflight.h"
-#include "broker/session/limit_log.h"
-#include "broker/session/send_window.h"
+#include "broker/session/deliver/inflight.h"
+#include "broker/session/deliver/send_window.h"
+#include "broker/session/observe/limit_log.h"
 #include "broker/session/store.h"
 #include "broker/session/subscription.h"
 #include "broker/store/leader/body_cache.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/session/replay_limits.h"
+#include "broker/session/subscribe/replay_limits.h"
 
 namespace tern::replica {
 

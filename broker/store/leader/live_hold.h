@@ -1,5 +1,5 @@
 // Holds back live QoS 0 messages of durable sessions while a retained replay is being sent, so that
-// the retained messages arrive first. The bounds are in broker/session/replay_limits.h.
+// the retained messages arrive first. The bounds are in broker/session/subscribe/replay_limits.h.
 //
 // QoS 1 and 2 messages cannot be held: they join the session's replicated queue in the order of the
 // log. The first of them ends the hold, so that it overtakes no older value of its topic (G7).
@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/session/counters.h"
+#include "broker/session/observe/counters.h"
 #include "broker/session/store.h"
 #include "broker/store/leader/leader_context.h"
 #include "broker/store/leader/led_session.h"

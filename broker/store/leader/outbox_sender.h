@@ -16,7 +16,7 @@
 #include <deque>
 #include <span>
 
-#include "broker/session/publication.h"
+#include "broker/session/route/publication.h"
 #include "broker/store/leader/leader_context.h"
 #include "broker/store/leader/proposals.h"
 #include "broker/store/leader/queue_pager.h"

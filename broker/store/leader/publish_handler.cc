@@ -4,8 +4,8 @@
 #include <array>
 #include <utility>
 
-#include "broker/session/merge_copies.h"
 #include "broker/session/reserved_ids.h"
+#include "broker/session/route/merge_copies.h"
 #include "broker/tenancy/names.h"
 
 namespace tern::replica {

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/session/publication.h"
+#include "broker/session/route/publication.h"
 #include "broker/session/store.h"
 #include "broker/store/leader/body_writer.h"
 #include "broker/store/leader/leader_context.h"

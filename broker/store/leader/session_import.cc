@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/session/inflight.h"
+#include "broker/session/deliver/inflight.h"
 
 namespace tern::replica {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "broker/net/connection_handle.h"
-#include "broker/session/trace.h"
+#include "broker/session/observe/trace.h"
 #include "broker/store/leader/session_import.h"
 
 namespace tern::replica {

@@ -17,8 +17,8 @@
 #include "broker/routing/index.h"
 #include "broker/routing/local_members.h"
 #include "broker/routing/local_subscribers.h"
-#include "broker/session/floor_table.h"
-#include "broker/session/member_scopes.h"
+#include "broker/session/subscribe/floor_table.h"
+#include "broker/session/subscribe/member_scopes.h"
 #include "broker/store/leader/led_session.h"
 
 namespace tern::replica {

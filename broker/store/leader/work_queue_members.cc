@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <numeric>
 
-#include "broker/session/member_scopes.h"
+#include "broker/session/subscribe/member_scopes.h"
 #include "broker/store/leader/work_queue.h"
 
 namespace tern::replica {

@@ -17,7 +17,7 @@
 #include "broker/auth/gate.h"
 #include "broker/net/worker_loop.h"
 #include "broker/routing/epoch.h"
-#include "broker/session/limit_log.h"
+#include "broker/session/observe/limit_log.h"
 #include "broker/store/loop/event_link.h"
 #include "broker/store/loop/group_commit.h"
 #include "broker/store/membership/cluster_membership.h"

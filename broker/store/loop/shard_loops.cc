@@ -79,7 +79,7 @@ void ShardLoops::AddAccountGroup() {
 
 void ShardLoops::AddReactor(session::Sessions& sessions) {
   for (const auto& each : loops_) each->outbox_.AddReactor(sessions.reactor(), sessions.fanout());
-  AddAsker(sessions.reactor(), sessions, sessions.outbox());
+  AddAsker(sessions.reactor(), sessions.events(), sessions.outbox());
 }
 
 void ShardLoops::AddAsker(net::Loop& loop, session::StoreEvents& events, session::Outbox& outbox) {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "broker/net/loop.h"
-#include "broker/session/route_feed.h"
+#include "broker/session/subscribe/route_feed.h"
 #include "broker/store/membership/cluster_membership.h"
 
 namespace tern::replica {

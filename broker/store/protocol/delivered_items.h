@@ -18,7 +18,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/session/outbox.h"
+#include "broker/session/route/outbox.h"
 #include "broker/store/state/entry.h"
 
 namespace tern::replica {

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "broker/net/connection_handle.h"
-#include "broker/session/counters.h"
+#include "broker/session/observe/counters.h"
 #include "broker/session/retained_version.h"
 #include "broker/store/protocol/shard_map.h"
 

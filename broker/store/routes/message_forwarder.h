@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "broker/routing/index.h"
-#include "broker/session/publisher.h"
+#include "broker/session/route/publisher.h"
 #include "broker/session/store.h"
 #include "broker/store/body/body_sender.h"
 #include "broker/store/protocol/delivered_items.h"

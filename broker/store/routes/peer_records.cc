@@ -1,7 +1,7 @@
 #include "broker/store/routes/peer_records.h"
 
 #include "broker/mqtt/topic.h"
-#include "broker/session/member_scopes.h"
+#include "broker/session/subscribe/member_scopes.h"
 #include "broker/store/body/operation_writer.h"
 #include "broker/store/state/floor_fields.h"
 

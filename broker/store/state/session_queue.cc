@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/session/expiry_sweep.h"
+#include "broker/session/deliver/expiry_sweep.h"
 
 namespace tern::replica {
 

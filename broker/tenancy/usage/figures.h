@@ -88,6 +88,7 @@ struct Usage {
   std::uint64_t stored_bytes = 0;
   Figures totals = {};
   std::array<std::uint64_t, kStoredKinds.size()> stored_by_kind = {};
+  Quota scarce_rate = kMessageRate;  // the one for which its paused publishers wait
 };
 
 // Room in a quota. `reserved` counts against it until the reservation is settled.

@@ -43,18 +43,18 @@ void Ledger::SetTenants(std::uint64_t revision, std::span<const Tenant* const> t
     sum += std::min(bytes == 0 ? UINT64_MAX : bytes, UINT64_MAX - sum);
   }
   stored_quota_sum_ = sum;
-  auto next = accounts_.begin();
+  auto next = tallies_.begin();
   for (const Tenant* const tenant : tenants) {
-    while (next != accounts_.end() &&
+    while (next != tallies_.end() &&
            (next->first == tenant->name ? next->second->tenant_.id != tenant->id
                                         : next->first < tenant->name)) {
       Delete(*next->second);
-      next = accounts_.erase(next);
+      next = tallies_.erase(next);
     }
-    if (next == accounts_.end() || next->first != tenant->name) {
-      const auto account = std::make_shared<Account>(context_, *tenant);
-      next = accounts_.emplace_hint(next, account->tenant_.name, account);
-      account->stored_.resize(uncounted_.size());
+    if (next == tallies_.end() || next->first != tenant->name) {
+      const auto tally = std::make_shared<Tally>(context_, *tenant);
+      next = tallies_.emplace_hint(next, tally->tenant_.name, tally);
+      tally->stored_.resize(uncounted_.size());
       for (Uncounted& uncounted : uncounted_) uncounted.tenants.insert(next->first);
     } else if (next->second->tenant_.quotas != tenant->quotas) {
       next->second->SetQuotas(tenant->quotas);
@@ -62,18 +62,18 @@ void Ledger::SetTenants(std::uint64_t revision, std::span<const Tenant* const> t
     }
     ++next;
   }
-  for (; next != accounts_.end(); next = accounts_.erase(next)) Delete(*next->second);
+  for (; next != tallies_.end(); next = tallies_.erase(next)) Delete(*next->second);
   for (std::uint32_t loop = 0; loop < uncounted_.size(); ++loop) {
     if (!uncounted_[loop].tenants.empty() && uncounted_[loop].is_empty.exchange(false)) wake_(loop);
   }
 }
 
-void Ledger::Delete(Account& account) {
-  account.is_deleted_ = true;
-  account.peers_.clear();
-  account.SetQuotas({});
-  for (Uncounted& uncounted : uncounted_) uncounted.tenants.erase(account.tenant_.name);
-  AdvanceAndWake(account);
+void Ledger::Delete(Tally& tally) {
+  tally.is_deleted_ = true;
+  tally.peers_.clear();
+  tally.SetQuotas({});
+  for (Uncounted& uncounted : uncounted_) uncounted.tenants.erase(tally.tenant_.name);
+  AdvanceAndWake(tally);
 }
 
 std::unique_lock<std::mutex> Ledger::LockAt(std::uint64_t now_ms) {
@@ -82,31 +82,30 @@ std::unique_lock<std::mutex> Ledger::LockAt(std::uint64_t now_ms) {
   return lock;
 }
 
-bool Ledger::Advance(Account& account) {
-  account.Advance();
-  const std::string& name = account.tenant_.name;
+bool Ledger::Advance(Tally& tally) {
+  tally.Advance();
+  const std::string& name = tally.tenant_.name;
   const std::uint64_t text_bytes =
-      account.is_deleted_ ? 0
-                          : account.in_shards_.text_bytes + account.totals_[figure::kClientTexts];
-  text_bytes_ += text_bytes - std::exchange(account.text_bytes_, text_bytes);
-  const Fullness fullness = account.GetFullness();
-  if (std::exchange(account.listed_fullness_, fullness) != fullness) {
+      tally.is_deleted_ ? 0 : tally.in_shards_.text_bytes + tally.totals_[figure::kClientTexts];
+  text_bytes_ += text_bytes - std::exchange(tally.text_bytes_, text_bytes);
+  const Fullness fullness = tally.GetFullness();
+  if (std::exchange(tally.listed_fullness_, fullness) != fullness) {
     full_.erase(name);
     if (fullness != Fullness::kHasRoom) full_[name] = fullness;
     shared_full_.reset();
     full_revision_.Add();
     counters_.full.Set(std::ssize(full_));
   }
-  std::uint64_t due_ms = account.owes_reply_ ? 0 : account.due_ms_;
-  if (account.is_deleted_) due_ms = UINT64_MAX;
-  if (due_ms == account.scheduled_ms_) return false;
-  schedule_.erase({std::exchange(account.scheduled_ms_, due_ms), name});
-  if (due_ms != UINT64_MAX) schedule_[{due_ms, name}] = &account;
+  std::uint64_t due_ms = tally.owes_reply_ ? 0 : tally.due_ms_;
+  if (tally.is_deleted_) due_ms = UINT64_MAX;
+  if (due_ms == tally.scheduled_ms_) return false;
+  schedule_.erase({std::exchange(tally.scheduled_ms_, due_ms), name});
+  if (due_ms != UINT64_MAX) schedule_[{due_ms, name}] = &tally;
   return UpdateNextDue();
 }
 
-void Ledger::AdvanceAndWake(Account& account) {
-  if (Advance(account)) wake_(0);
+void Ledger::AdvanceAndWake(Tally& tally) {
+  if (Advance(tally)) wake_(0);
 }
 
 bool Ledger::UpdateNextDue() {
@@ -117,94 +116,93 @@ bool Ledger::UpdateNextDue() {
 
 // ---- Reactors ---------------------------------------------------------------------------------
 
-std::shared_ptr<Account> Ledger::Find(std::string_view tenant) const {
+std::shared_ptr<Tally> Ledger::Find(std::string_view tenant) const {
   const std::lock_guard lock(mutex_);
-  const auto found = accounts_.find(tenant);
-  return found == accounts_.end() ? nullptr : found->second;
+  const auto found = tallies_.find(tenant);
+  return found == tallies_.end() ? nullptr : found->second;
 }
 
-std::optional<Reservation> Ledger::Reserve(Account& account, Quota quota, std::uint32_t count,
+std::optional<Reservation> Ledger::Reserve(Tally& tally, Quota quota, std::uint32_t count,
                                            OnReserved done, std::uint64_t now_ms) {
   const auto lock = LockAt(now_ms);
-  const auto reservation = account.Reserve(quota, count, std::move(done));
-  AdvanceAndWake(account);
+  const auto reservation = tally.Reserve(quota, count, std::move(done));
+  AdvanceAndWake(tally);
   return reservation;
 }
 
-void Ledger::Settle(Account& account, Quota quota, std::uint32_t reserved, std::int64_t on_reactor,
+void Ledger::Settle(Tally& tally, Quota quota, std::uint32_t reserved, std::int64_t on_reactor,
                     bool is_in_shard, std::uint64_t now_ms) {
   if (reserved == 0 && on_reactor == 0) return;
   const auto lock = LockAt(now_ms);
-  account.Settle(quota, reserved, on_reactor, is_in_shard);
-  AdvanceAndWake(account);
+  tally.Settle(quota, reserved, on_reactor, is_in_shard);
+  AdvanceAndWake(tally);
 }
 
-std::uint64_t Ledger::Draw(Account& account, Credit& credit, const Tokens& wanted,
+std::uint64_t Ledger::Draw(Tally& tally, Credit& credit, const Tokens& wanted,
                            std::uint64_t now_ms) {
   const auto lock = LockAt(now_ms);
-  const std::uint64_t wait_ms = account.Draw(credit, wanted);
-  AdvanceAndWake(account);
+  const std::uint64_t wait_ms = tally.Draw(credit, wanted);
+  AdvanceAndWake(tally);
   return wait_ms;
 }
 
-void Ledger::SetPaused(Account& account, Credit& credit, std::uint64_t paused,
-                       std::uint64_t now_ms) {
+void Ledger::SetPaused(Tally& tally, Credit& credit, std::uint64_t paused, std::uint64_t now_ms) {
   if (credit.paused == paused) return;
   const auto lock = LockAt(now_ms);
-  account.SetPaused(credit, paused);
-  AdvanceAndWake(account);
+  tally.SetPaused(credit, paused);
+  AdvanceAndWake(tally);
 }
 
-void Ledger::Add(Account& account, const Figures& change, std::uint64_t now_ms) {
+void Ledger::Add(Tally& tally, const Figures& change, std::uint64_t now_ms) {
   const auto lock = LockAt(now_ms);
-  account.Add(change);
+  tally.Add(change);
   for (std::size_t quota = 0; quota < kQuotaKeys.size(); ++quota) {
-    CountRejections(account, quota, change[figure::kRejected + quota]);
+    CountRejections(tally, quota, change[figure::kRejected + quota]);
   }
-  AdvanceAndWake(account);
+  AdvanceAndWake(tally);
 }
 
-void Ledger::CountRejections(Account& account, std::size_t quota, std::uint64_t count) {
+void Ledger::CountRejections(Tally& tally, std::size_t quota, std::uint64_t count) {
   counters_.rejections[quota].Add(count);
-  if (count == 0 || context_.now_ms < account.next_log_ms_[quota]) return;
+  if (count == 0 || context_.now_ms < tally.next_log_ms_[quota]) return;
   const auto admitted = lines_.Admit(std::chrono::milliseconds(context_.now_ms));
   if (!admitted) return;
-  account.next_log_ms_[quota] = context_.now_ms + kQuotaLogIntervalMs;
+  tally.next_log_ms_[quota] = context_.now_ms + kQuotaLogIntervalMs;
   log::Warn("a tenant has reached a quota; see 'ternctl tenant show'",
-            {{"tenant", account.tenant_.name},
+            {{"tenant", tally.tenant_.name},
              {"quota", kQuotaKeys[quota]},
              {"suppressed", admitted->suppressed}});
 }
 
-bool Ledger::AddText(Account& account, std::uint64_t bytes, std::uint64_t limit_bytes,
+bool Ledger::AddText(Tally& tally, std::uint64_t bytes, std::uint64_t limit_bytes,
                      std::uint64_t now_ms) {
   const auto lock = LockAt(now_ms);
-  if (ExceedsShare(account.text_bytes_ + bytes, text_bytes_ + bytes, limit_bytes)) {
-    CountExceededShare(account, Resource::kMemory);
+  if (ExceedsShare(tally.text_bytes_ + bytes, text_bytes_ + bytes, limit_bytes)) {
+    CountExceededShare(tally, Resource::kMemory);
     return false;
   }
-  account.Change(figure::kClientTexts, bytes, /*report_delay_ms=*/0);
-  AdvanceAndWake(account);
+  tally.Change(figure::kClientTexts, bytes, /*report_delay_ms=*/0);
+  AdvanceAndWake(tally);
   return true;
 }
 
 void Ledger::RecordExceededShare(std::string_view tenant, Resource resource, std::uint64_t now_ms) {
   const auto lock = LockAt(now_ms);
-  const auto found = accounts_.find(tenant);
-  if (found != accounts_.end()) CountExceededShare(*found->second, resource);
+  const auto found = tallies_.find(tenant);
+  if (found != tallies_.end()) CountExceededShare(*found->second, resource);
 }
 
-void Ledger::CountExceededShare(Account& account, Resource resource) {
+void Ledger::CountExceededShare(Tally& tally, Resource resource) {
   const auto index = static_cast<std::size_t>(resource);
   counters_.shares_exceeded[index].Add();
-  Account::ExceededShare& exceeded = account.exceeded_shares_[index];
+  Tally::ExceededShare& exceeded = tally.exceeded_shares_[index];
   exceeded.listed_until_ms = context_.now_ms + kQuotaLogIntervalMs;
   if (context_.now_ms < exceeded.next_log_ms) return;
   const auto admitted = lines_.Admit(std::chrono::milliseconds(context_.now_ms));
   if (!admitted) return;
   exceeded.next_log_ms = exceeded.listed_until_ms;
   log::Warn("a tenant has used up its share of a resource; see 'ternctl health'",
-            {{"tenant", account.tenant_.name},
+            {{"tenant", tally.tenant_.name},
              {"resource", kResourceNames[index]},
              {"suppressed", admitted->suppressed}});
 }
@@ -225,7 +223,7 @@ void Ledger::SetNodes(std::uint64_t self, std::map<std::uint64_t, bool> peers,
   const auto lock = LockAt(now_ms);
   const bool is_new_incarnation = std::exchange(self_, self) != self;
   context_.peers = std::move(peers);
-  for (const auto& entry : accounts_) {
+  for (const auto& entry : tallies_) {
     entry.second->UpdatePeers(is_new_incarnation);
     Advance(*entry.second);
   }
@@ -234,7 +232,7 @@ void Ledger::SetNodes(std::uint64_t self, std::map<std::uint64_t, bool> peers,
 void Ledger::UseFormat13() {
   const std::lock_guard lock(mutex_);
   if (std::exchange(context_.has_format_13, true)) return;
-  for (const auto& entry : accounts_) {
+  for (const auto& entry : tallies_) {
     ++entry.second->version_;
     entry.second->ReportWithin(0);
     AdvanceAndWake(*entry.second);
@@ -244,8 +242,8 @@ void Ledger::UseFormat13() {
 void Ledger::SetStored(std::string_view tenant, const ShardUsage& usage, std::uint64_t coverage,
                        std::uint64_t stream_bytes, std::uint64_t now_ms, std::uint32_t loop) {
   const auto lock = LockAt(now_ms);
-  const auto found = accounts_.find(tenant);
-  if (found == accounts_.end()) return;
+  const auto found = tallies_.find(tenant);
+  if (found == tallies_.end()) return;
   found->second->SetStored(loop, {usage, coverage}, stream_bytes);
   if (Advance(*found->second) && loop != 0) wake_(0);
 }
@@ -265,7 +263,7 @@ std::vector<std::string> Ledger::TakeUncounted(std::uint32_t loop) {
 void Ledger::RecountAll(std::uint32_t loop) {
   const std::lock_guard lock(mutex_);
   auto& [tenants, is_empty] = uncounted_[loop];
-  for (const auto& entry : accounts_) tenants.insert(tenants.end(), entry.first);
+  for (const auto& entry : tallies_) tenants.insert(tenants.end(), entry.first);
   is_empty = tenants.empty();
 }
 
@@ -276,9 +274,9 @@ std::map<std::uint64_t, std::vector<std::uint8_t>> Ledger::Poll(std::uint64_t no
   for (std::size_t count = 1;
        now_ms >= next_page_ms_ && !schedule_.empty() && schedule_.begin()->first.first <= now_ms;
        ++count) {
-    Account& account = *schedule_.begin()->second;
-    account.WriteRows(reports);
-    Advance(account);
+    Tally& tally = *schedule_.begin()->second;
+    tally.WriteRows(reports);
+    Advance(tally);
     if (count == kLedgerPageTenants) next_page_ms_ = now_ms + kLedgerPagePauseMs;
   }
   UpdateNextDue();
@@ -294,8 +292,8 @@ bool Ledger::ReadReport(std::span<const std::uint8_t> bytes, std::uint64_t now_m
   const auto lock = LockAt(now_ms);
   if (report->to != self_ || !context_.peers.contains(report->from)) return true;
   for (const Report::Row& row : report->rows) {
-    const auto found = accounts_.find(row.tenant);
-    if (found == accounts_.end() || found->second->tenant_.id != row.tenant_id) continue;
+    const auto found = tallies_.find(row.tenant);
+    if (found == tallies_.end() || found->second->tenant_.id != row.tenant_id) continue;
     found->second->ReadRow(report->from, row);
     Advance(*found->second);
   }
@@ -306,9 +304,9 @@ std::vector<std::pair<std::string, Resource>> Ledger::ListExceededShares(
     std::uint64_t now_ms) const {
   const std::lock_guard lock(mutex_);
   std::vector<std::pair<std::string, Resource>> list;
-  for (const auto& [name, account] : accounts_) {
+  for (const auto& [name, tally] : tallies_) {
     for (std::size_t index = 0; index < kResourceNames.size(); ++index) {
-      if (now_ms >= account->exceeded_shares_[index].listed_until_ms) continue;
+      if (now_ms >= tally->exceeded_shares_[index].listed_until_ms) continue;
       list.emplace_back(name, static_cast<Resource>(index));
     }
   }
@@ -317,8 +315,8 @@ std::vector<std::pair<std::string, Resource>> Ledger::ListExceededShares(
 
 Usage Ledger::Read(std::string_view tenant) const {
   const std::lock_guard lock(mutex_);
-  const auto found = accounts_.find(tenant);
-  return found == accounts_.end() ? Usage() : found->second->GetUsage();
+  const auto found = tallies_.find(tenant);
+  return found == tallies_.end() ? Usage() : found->second->GetUsage();
 }
 
 }  // namespace tern::tenancy

@@ -19,8 +19,8 @@
 #include <vector>
 
 #include "broker/mqtt/message.h"
-#include "broker/tenancy/usage/account.h"
 #include "broker/tenancy/usage/share.h"
+#include "broker/tenancy/usage/tally.h"
 #include "storage/base/line_limit.h"
 
 namespace tern::tenancy {
@@ -87,25 +87,24 @@ class Ledger {
 
   // ---- For the reactors ----
 
-  // Null if there is no such tenant. The account of a deleted tenant limits nothing.
-  [[nodiscard]] std::shared_ptr<Account> Find(std::string_view tenant) const;
+  // Null if there is no such tenant. The tally of a deleted tenant limits nothing.
+  [[nodiscard]] std::shared_ptr<Tally> Find(std::string_view tenant) const;
   // Asks for room for connections, sessions or subscriptions. Returns the result, or passes it to
   // `done` later.
-  [[nodiscard]] std::optional<Reservation> Reserve(Account& account, Quota quota,
-                                                   std::uint32_t count, OnReserved done,
-                                                   std::uint64_t now_ms);
+  [[nodiscard]] std::optional<Reservation> Reserve(Tally& tally, Quota quota, std::uint32_t count,
+                                                   OnReserved done, std::uint64_t now_ms);
   // Ends a reservation, and adds `on_reactor` to what this node's reactors use. With `is_in_shard`
   // the room stays reserved until the figures of the shards include it.
-  void Settle(Account& account, Quota quota, std::uint32_t reserved, std::int64_t on_reactor,
+  void Settle(Tally& tally, Quota quota, std::uint32_t reserved, std::int64_t on_reactor,
               bool is_in_shard, std::uint64_t now_ms);
   // See RateBucket::Draw(). The reactor's share is that of its paused publishers.
-  [[nodiscard]] std::uint64_t Draw(Account& account, Credit& credit, const Tokens& wanted,
+  [[nodiscard]] std::uint64_t Draw(Tally& tally, Credit& credit, const Tokens& wanted,
                                    std::uint64_t now_ms);
-  void SetPaused(Account& account, Credit& credit, std::uint64_t paused, std::uint64_t now_ms);
+  void SetPaused(Tally& tally, Credit& credit, std::uint64_t paused, std::uint64_t now_ms);
   // Counts traffic and rejections, and logs the latter.
-  void Add(Account& account, const Figures& change, std::uint64_t now_ms);
+  void Add(Tally& tally, const Figures& change, std::uint64_t now_ms);
   // Adds to figure::kClientTexts, unless that exceeds the tenant's share of `limit_bytes`.
-  [[nodiscard]] bool AddText(Account& account, std::uint64_t bytes, std::uint64_t limit_bytes,
+  [[nodiscard]] bool AddText(Tally& tally, std::uint64_t bytes, std::uint64_t limit_bytes,
                              std::uint64_t now_ms);
   // Counts and logs that the tenant was denied more of a resource.
   void RecordExceededShare(std::string_view tenant, Resource resource, std::uint64_t now_ms);
@@ -154,14 +153,14 @@ class Ledger {
   };
 
   [[nodiscard]] std::unique_lock<std::mutex> LockAt(std::uint64_t now_ms);
-  // After each change of an account. Both return whether next_due_ms() has become earlier.
-  bool Advance(Account& account);
+  // After each change of an tally. Both return whether next_due_ms() has become earlier.
+  bool Advance(Tally& tally);
   bool UpdateNextDue();
-  void AdvanceAndWake(Account& account);
-  void Delete(Account& account);
+  void AdvanceAndWake(Tally& tally);
+  void Delete(Tally& tally);
   void CopyFull(FullTenants& held);
-  void CountExceededShare(Account& account, Resource resource);
-  void CountRejections(Account& account, std::size_t quota, std::uint64_t count);
+  void CountExceededShare(Tally& tally, Resource resource);
+  void CountRejections(Tally& tally, std::size_t quota, std::uint64_t count);
 
   // Read without the mutex, the first for each message.
   Counter full_revision_;
@@ -172,12 +171,12 @@ class Ledger {
   std::atomic<std::uint64_t> next_due_ms_ = UINT64_MAX;
 
   mutable std::mutex mutex_;
-  AccountContext context_;
+  TallyContext context_;
   std::uint64_t self_ = 0;
-  // The names are those of the accounts.
-  std::map<std::string_view, std::shared_ptr<Account>> accounts_;
-  std::map<std::pair<std::uint64_t, std::string_view>, Account*> schedule_;  // by due time
-  std::vector<Uncounted> uncounted_;                                         // by loop
+  // The names are those of the tallies.
+  std::map<std::string_view, std::shared_ptr<Tally>> tallies_;
+  std::map<std::pair<std::uint64_t, std::string_view>, Tally*> schedule_;  // by due time
+  std::vector<Uncounted> uncounted_;                                       // by loop
   std::uint64_t next_page_ms_ = 0;
   FullnessByTenant full_;
   std::shared_ptr<const FullnessByTenant> shared_full_;  // made on demand

@@ -55,6 +55,7 @@ std::uint64_t RateBucket::Draw(Credit& credit, const Tokens& wanted, double shar
   }
   credit.next_draw_ms = std::max(credit.next_draw_ms, now_ms - kShareSlackMs) +
                         (level_ms - levels_ms_[scarce]) / share;
+  NoteScarceRate();
   return 0;
 }
 
@@ -63,6 +64,11 @@ void RateBucket::ChargeRemote(const Tokens& drawn_us) {
     if (rates_[part] == 0) continue;
     levels_ms_[part] -= kRemotePrice * static_cast<double>(drawn_us[part]) / 1000;
   }
+  if (drawn_us[0] != 0 || drawn_us[1] != 0) NoteScarceRate();
+}
+
+void RateBucket::NoteScarceRate() {
+  scarce_rate_ = rates_[0] == 0 || levels_ms_[1] < levels_ms_[0] ? kByteRate : kMessageRate;
 }
 
 }  // namespace tern::tenancy

@@ -31,8 +31,13 @@ class RateBucket {
                                    Tokens& drawn_us);
   // Draws travel as the time that yields them, so that a lowered rate does not reprice them.
   void ChargeRemote(const Tokens& drawn_us);
+  // The rate that had less left after the last draw, on any node.
+  [[nodiscard]] Quota scarce_rate() const { return scarce_rate_; }
 
  private:
+  void NoteScarceRate();
+
+  Quota scarce_rate_ = kMessageRate;
   Tokens rates_ = {};
   std::array<double, 2> levels_ms_ = {};  // as the time that yields them; negative: a debt
   double capacity_ms_ = 0;

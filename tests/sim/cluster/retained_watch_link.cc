@@ -11,7 +11,7 @@ void RetainedWatchLink::ForgetAnswered() {
   TakeNewCount();
   std::erase_if(open_, [this](const auto& entry) {
     session::Client* const client = sessions_->Find(entry.first);
-    return client == nullptr || client->inbound().idle();
+    return client == nullptr || client->inbound.idle();
   });
 }
 

@@ -150,7 +150,7 @@ void HastyRoutes::Changed(std::string_view share, std::string_view filter) {
 
 void HastyRoutes::Await(net::ConnectionHandle connection) {
   if (std::exchange(is_new_, false) && known_only_) return routes_.Await(connection);
-  reactor_.PostCall([this, connection] { sessions_->OnRoutesKnown(connection); });
+  reactor_.PostCall([this, connection] { sessions_->events().OnRoutesKnown(connection); });
 }
 
 void HastyStoreLink::SetRetained(const tern::mqtt::MessageView& message,

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "broker/net/reactor.h"
-#include "broker/session/route_feed.h"
 #include "broker/session/sessions.h"
+#include "broker/session/subscribe/route_feed.h"
 #include "broker/store/loop/shard_groups.h"
 #include "broker/store/loop/store_link.h"
 #include "cluster/peer/frame.h"

@@ -49,7 +49,7 @@ Node::Node(ShardDisk& disk, const NodeOptions& options, std::uint64_t incarnatio
   for (std::uint32_t id = 0; id < options_.reactors; ++id) {
     sessions_[id]->Wire(*links_[id], all);
     // As ShardLoops::AddReactor(), with the planted faults in between.
-    tampering_.push_back(std::make_unique<Tampering>(*sessions_[id], options_.log.fault));
+    tampering_.push_back(std::make_unique<Tampering>(sessions_[id]->events(), options_.log.fault));
     store_->AddAsker(*reactors_[id], *tampering_.back(), sessions_[id]->outbox());
     for (replica::Store* const store : store_->shared().stores) {
       store->node().outbox.AddReactor(*reactors_[id], sessions_[id]->fanout());

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "broker/session/inflight.h"
+#include "broker/session/deliver/inflight.h"
 
 namespace tern::replica {
 namespace {

@@ -20,8 +20,8 @@
 #include "broker/mqtt/frame_builder.h"
 #include "broker/routing/epoch.h"
 #include "broker/routing/index.h"
-#include "broker/session/outbox.h"
-#include "broker/session/publisher.h"
+#include "broker/session/route/outbox.h"
+#include "broker/session/route/publisher.h"
 #include "tests/store/contract/tested_store.h"
 
 namespace tern::replica {

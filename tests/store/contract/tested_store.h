@@ -9,8 +9,8 @@
 #include "broker/config/settings.h"
 #include "broker/mqtt/frame_builder.h"
 #include "broker/routing/index.h"
-#include "broker/session/counters.h"
-#include "broker/session/publisher.h"
+#include "broker/session/observe/counters.h"
+#include "broker/session/route/publisher.h"
 #include "broker/session/store.h"
 #include "broker/store/leader/store_counters.h"
 

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/session/outbox.h"
+#include "broker/session/route/outbox.h"
 #include "broker/store/leader/shard_leader.h"
 #include "cluster/directory/entry.h"
 #include "tests/store/contract/tested_store.h"

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/session/floor_table.h"
+#include "broker/session/subscribe/floor_table.h"
 #include "broker/store/retained/retained_clock.h"
 #include "broker/store/state/shard.h"
 #include "tests/store/contract/store_rig.h"

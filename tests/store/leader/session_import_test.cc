@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "broker/session/inflight.h"
+#include "broker/session/deliver/inflight.h"
 #include "storage/base/fields.h"
 #include "tests/store/contract/store_rig.h"
 #include "tests/store/leader/led_store.h"

@@ -5,7 +5,7 @@
 #include <span>
 #include <utility>
 
-#include "broker/session/publisher.h"
+#include "broker/session/route/publisher.h"
 #include "broker/store/protocol/event.h"
 #include "broker/store/protocol/request.h"
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "broker/session/inflight.h"
+#include "broker/session/deliver/inflight.h"
 #include "tools/ternctl/request_size.h"
 
 namespace tern::ctl::mosquitto {
