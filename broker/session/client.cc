@@ -73,7 +73,7 @@ bool Client::MustWait(const mqtt::Frame& frame) {
          inbound.PauseUntilIdle();
 }
 
-void Client::Dispatch(const mqtt::Frame& frame) {
+[[gnu::always_inline]] inline void Client::Dispatch(const mqtt::Frame& frame) {
   if (phase != Phase::kConnected) [[unlikely]] {
     if (phase == Phase::kNew) return handshake()->OnConnect(frame);
     if (frame.type() != PacketType::kAuth && frame.type() != PacketType::kDisconnect) {

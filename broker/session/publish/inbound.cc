@@ -37,7 +37,7 @@ void Inbound::OnPublish(const mqtt::Frame& frame) {
   backpressure.Throttle(client.connection, *publish);
 }
 
-inline std::optional<Refusal> Inbound::Process(mqtt::Publish& publish) {
+[[gnu::always_inline]] inline std::optional<Refusal> Inbound::Process(mqtt::Publish& publish) {
   Client& client = owner();
   Sessions& sessions = client.sessions;
   sessions.counters().received[static_cast<std::size_t>(publish.qos)].Add();
