@@ -203,6 +203,14 @@ void AddClusterMetrics(Metrics& metrics, const replica::ClusterEnvironment& node
   metrics.AddHistogram("ternmq_barrier_seconds",
                        "Time a SUBACK waited for the subscription to propagate to all nodes.", {},
                        store.store().routes().barrier_seconds());
+  const replica::RouteExchange& routes = store.store().routes();
+  metrics.AddCounter("ternmq_routes_sent_total",
+                     "Routes sent to other nodes, counted once for each receiver.", {},
+                     routes.routes_sent());
+  metrics.AddCounter(
+      "ternmq_routes_scanned_total",
+      "Entries of the subscription index that were scanned to send or remove routes.", {},
+      [&routes] { return static_cast<double>(routes.CountScanned()); });
 }
 
 }  // namespace tern::metrics

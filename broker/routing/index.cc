@@ -4,6 +4,7 @@
 #include <array>
 #include <atomic>
 #include <cstring>
+#include <map>
 #include <mutex>
 #include <new>
 #include <string>
@@ -54,6 +55,7 @@ class Index::Impl {
   void Look(std::string_view share, std::string_view filter,
             const std::function<void(const EnumeratedFilter&)>& visit);
   [[nodiscard]] std::string GroupAt(Slot slot, Stamp stamp) const;
+  [[nodiscard]] std::size_t CountEntries(Destination first, Destination last) const;
   void Reclaim();
   [[nodiscard]] IndexStats Stats() const;
   [[nodiscard]] Stamp Now() const noexcept { return slots_.Now(); }
@@ -106,7 +108,9 @@ class Index::Impl {
   };
   std::unordered_map<Slot, Named> names_;  // of the last group that had each slot
   std::size_t filters_ = 0;
+  std::map<Destination, std::size_t> entries_;
   std::uint64_t refused_ = 0;
+  mutable std::uint64_t enumerated_ = 0;
   std::vector<Destination> scratch_;
   std::vector<SharedDestination> members_scratch_;
   std::string name_scratch_;
@@ -237,6 +241,7 @@ ChangeResult Index::Impl::Add(std::string_view filter, Destination destination) 
     scratch_.push_back(destination);
     scratch_.insert(scratch_.end(), at, present.end());
     Replace(*place, scratch_, GroupsOf(*place));
+    ++entries_[destination];
   }
   return {ChangeStatus::kDone, place->slot.slot(), place->slot.birth()};
 }
@@ -252,6 +257,7 @@ ChangeResult Index::Impl::Remove(std::string_view filter, Destination destinatio
   scratch_.assign(present.begin(), at);
   scratch_.insert(scratch_.end(), at + 1, present.end());
   Replace(*place, scratch_, GroupsOf(*place));
+  --entries_[destination];
   if (scratch_.empty()) {
     slots_.Release(result.slot);
     --filters_;
@@ -280,6 +286,8 @@ ChangeResult Index::Impl::SetShared(const Change& change) {
   const bool there = at != present.end() && at->destination == change.destination;
   if (!there && change.total == 0) return {ChangeStatus::kAbsent, {}, {}};
   if (there && *at == entry) return result;
+  if (!there) ++entries_[change.destination];
+  if (change.total == 0) --entries_[change.destination];
   members_scratch_.assign(present.begin(), at);
   if (change.total != 0) members_scratch_.push_back(entry);
   members_scratch_.insert(members_scratch_.end(), at + (there ? 1 : 0), present.end());
@@ -411,6 +419,16 @@ void Index::Impl::Enumerate(EnumerateCursor& cursor, std::size_t at_least,
     trie_.ForEachOfPart(cursor.part, show);
   }
   cursor.done = cursor.part == PointerTable::kParts;
+  enumerated_ += shown;
+}
+
+std::size_t Index::Impl::CountEntries(Destination first, Destination last) const {
+  const std::lock_guard lock(mutex_);
+  std::size_t count = 0;
+  for (auto at = entries_.lower_bound(first); at != entries_.end() && at->first <= last; ++at) {
+    count += at->second;
+  }
+  return count;
 }
 
 std::string Index::Impl::GroupAt(Slot slot, Stamp stamp) const {
@@ -454,6 +472,7 @@ IndexStats Index::Impl::Stats() const {
   stats.waiting_slots = slots_.waiting();
   stats.slots = slots_.end();
   stats.refused = refused_;
+  stats.enumerated = enumerated_;
   return stats;
 }
 
@@ -497,6 +516,10 @@ void Index::Enumerate(EnumerateCursor& cursor, std::size_t at_least,
 void Index::Look(std::string_view share, std::string_view filter,
                  const std::function<void(const EnumeratedFilter&)>& visit) const {
   impl_->Look(share, filter, visit);
+}
+
+std::size_t Index::CountEntries(Destination first, Destination last) const {
+  return impl_->CountEntries(first, last);
 }
 
 std::string Index::GroupAt(Slot slot, Stamp stamp) const {

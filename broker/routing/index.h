@@ -108,6 +108,7 @@ struct IndexStats {
   std::size_t waiting_slots = 0;  // numbers not reusable yet
   std::size_t slots = 0;          // numbers ever given out: all slots are below
   std::uint64_t refused = 0;      // changes answered kTooManyShapes or kFull, ever
+  std::uint64_t enumerated = 0;   // filters and groups that Enumerate has shown, ever
 };
 
 // One filter or group as Enumerate shows it. Views are good during the call only.
@@ -164,6 +165,10 @@ class Index {
   // Takes the mutex; the visitor must not call the index.
   void Look(std::string_view share, std::string_view filter,
             const std::function<void(const EnumeratedFilter&)>& visit) const;
+
+  // The filters and groups that the destinations from `first` to `last` have, summed over them.
+  // Takes the mutex.
+  [[nodiscard]] std::size_t CountEntries(Destination first, Destination last) const;
 
   // "share/filter" of the group that had this slot when it was matched at `stamp`, whether it still
   // has members or not. Empty: so long ago that the slot is another one's. Takes the mutex.

@@ -20,6 +20,7 @@ class IndexScan {
     auto operator<=>(const Position&) const = default;  // NOLINT(modernize-use-nullptr): no pointer
   };
 
+  [[nodiscard]] Position position() const { return position_; }
   // Where a job that starts now is done.
   [[nodiscard]] Position GetLapEnd() const { return {position_.lap + 1, position_.part}; }
   [[nodiscard]] bool HasReached(const Position& position) const { return position_ >= position; }

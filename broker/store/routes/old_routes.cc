@@ -14,7 +14,9 @@ void OldRoutes::Mark(routing::Destination destination, routing::Slot slot, bool 
   if (job == jobs_.end()) return;
   std::vector<bool>& marked = job->second.marked;
   if (slot.raw() >= marked.size()) marked.resize(slot.raw() + 1ULL);
+  if (marked[slot.raw()] == is_current) return;
   marked[slot.raw()] = is_current;
+  is_current ? ++job->second.marked_count : --job->second.marked_count;
 }
 
 void OldRoutes::StartSweep(routing::Destination destination) {
@@ -37,6 +39,7 @@ bool OldRoutes::IsGarbage(routing::Destination destination, routing::Slot slot) 
 }
 
 void OldRoutes::Step() {
+  EndFinishedSweeps();
   if (!busy()) return;
   struct Garbage {
     routing::Destination destination;
@@ -56,8 +59,14 @@ void OldRoutes::Step() {
     index_.Apply(share.empty() ? routing::Change::Remove(filter, destination)
                                : routing::Change::Shared(share, filter, destination, 0, 0));
   }
-  sweep_count_ -= std::erase_if(jobs_, [this](const auto& job) {
-    return job.second.swept_when && scan_.HasReached(*job.second.swept_when);
+  EndFinishedSweeps();
+}
+
+void OldRoutes::EndFinishedSweeps() {
+  sweep_count_ -= std::erase_if(jobs_, [this](const auto& entry) {
+    const auto& [destination, job] = entry;
+    return job.swept_when && (scan_.HasReached(*job.swept_when) ||
+                              job.marked_count == index_.CountEntries(destination, destination));
   });
 }
 

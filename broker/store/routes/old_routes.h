@@ -3,7 +3,8 @@
 //   StartMarking(destination) -> Mark() for each advertised route -> StartSweep() -> Step()...
 //
 // All running sweeps share one scan of the index, a slice per turn. Routes that are marked
-// meanwhile stay. Until a sweep is done, messages may go where nobody wants them.
+// meanwhile stay. A sweep ends as soon as all its routes are marked, so one that has nothing to
+// remove scans nothing. Until a sweep is done, messages may go where nobody wants them.
 #pragma once
 
 #include <cstddef>
@@ -36,10 +37,12 @@ class OldRoutes {
  private:
   struct Job {
     std::vector<bool> marked;                       // by slot
+    std::size_t marked_count = 0;                   // Each is in the index: its removal unmarks it.
     std::optional<IndexScan::Position> swept_when;  // set while it sweeps
   };
 
   [[nodiscard]] bool IsGarbage(routing::Destination destination, routing::Slot slot) const;
+  void EndFinishedSweeps();
 
   routing::Index& index_;
   const std::size_t slice_items_;

@@ -12,6 +12,8 @@ namespace {
 
 // Most of the index has other owners, and skipping a filter costs far less than sending it.
 constexpr int kScanStepsPerSlice = 16;
+// How long peers wait for one that has not acknowledged their last slice.
+constexpr std::uint64_t kSharedScanWaitMs = 100;
 
 // Nothing for the routes of other nodes, and for catch-alls.
 std::optional<RouteOwner> GetLocalOwner(routing::Destination destination) {
@@ -34,9 +36,14 @@ void CountSubscribers(const routing::EnumeratedFilter& filter, RouteOwner owner,
   }
 }
 
-void WriteRoute(PeerStream& stream, RouteOwner owner, const Route& route) {
-  EncodeRoute(stream.out(), owner, route);
-  stream.Operation();
+bool HasRoutes(const routing::Index& index, RouteOwner owner) {
+  using routing::Destination;
+  if (!owner.is_shard()) {
+    return index.CountEntries(Destination::Reactor(0),
+                              Destination::Reactor(Destination::kMaxNumber)) != 0;
+  }
+  const Destination shard = session::DestinationOf(owner.shard(), session::SectionName::kSelf);
+  return index.CountEntries(shard, shard) != 0;
 }
 
 }  // namespace
@@ -75,39 +82,76 @@ bool RouteAdvertiser::IsLocal(RouteOwner owner) const {
   return led != leaderships_.end() && led->second.step_downs == table_.CountStepDowns(led->first);
 }
 
-void RouteAdvertiser::BeginFullSet(Peer& peer, RouteOwner owner, std::uint64_t term) {
+void RouteAdvertiser::BeginFullSet(Peer& peer, RouteOwner owner, std::uint64_t term) const {
   EncodeRoutesBegin(peer.stream.out(), owner, term);
   if (peer.unfinished.empty()) peer.scan.Rewind();
-  peer.unfinished[owner] = peer.scan.GetLapEnd();
+  // A route that is added from now on is advertised as a change.
+  peer.unfinished[owner] = HasRoutes(index_, owner) ? peer.scan.GetLapEnd() : peer.scan.position();
 }
 
-void RouteAdvertiser::SendSlices() {
-  for (auto& [node, peer] : peers_) {
-    if (peer.IsSliceDue()) SendSlice(peer);
-  }
+bool RouteAdvertiser::Peer::NeedsScan() const {
+  return std::ranges::any_of(unfinished,
+                             [this](const auto& entry) { return !scan.HasReached(entry.second); });
+}
+
+bool RouteAdvertiser::MaySendSlice(const Peer& peer) const {
+  const auto is_awaited = [&](const auto& entry) {
+    const Peer& other = entry.second;
+    return other.scan.position() == peer.scan.position() && !other.IsSliceDue() &&
+           now_ms_ < other.last_slice_ms + kSharedScanWaitMs && other.NeedsScan();
+  };
+  return peer.IsSliceDue() && (!peer.NeedsScan() || std::ranges::none_of(peers_, is_awaited));
 }
 
 bool RouteAdvertiser::busy() const {
-  return std::ranges::any_of(peers_, [](const auto& peer) { return peer.second.IsSliceDue(); });
+  return std::ranges::any_of(peers_,
+                             [this](const auto& peer) { return MaySendSlice(peer.second); });
 }
 
-void RouteAdvertiser::SendSlice(Peer& peer) {
-  const auto is_scanned = [&peer](const auto& entry) { return peer.scan.HasReached(entry.second); };
-  Slice slice(slice_items_);
-  const std::size_t backlog = peer.stream.backlog();
-  for (int step = 0; step < kScanStepsPerSlice && !slice.spent(); ++step) {
-    if (std::ranges::all_of(peer.unfinished, is_scanned)) break;
-    peer.scan.Advance(index_, slice_items_, [&](const routing::EnumeratedFilter& filter) {
-      slice.Spend(WriteUnfinishedRoutes(peer, filter));
-    });
+void RouteAdvertiser::SendSlices(std::uint64_t now_ms) {
+  now_ms_ = now_ms;
+  std::map<IndexScan::Position, std::vector<Peer*>> due;
+  std::vector<std::pair<Peer*, std::size_t>> backlogs;
+  for (auto& [node, peer] : peers_) {
+    if (!MaySendSlice(peer)) continue;
+    due[peer.scan.position()].push_back(&peer);
+    backlogs.emplace_back(&peer, peer.stream.backlog());
   }
+  for (auto& [position, peers] : due) SendSlice(std::move(peers));
+  for (const auto& [peer, backlog] : backlogs) {
+    EndFullSets(*peer);
+    if (peer->stream.backlog() == backlog) continue;
+    peer->last_slice = peer->stream.last();
+    peer->last_slice_ms = now_ms;
+  }
+}
+
+void RouteAdvertiser::SendSlice(std::vector<Peer*> peers) {
+  std::set<RouteOwner> owners;
+  for (const Peer* peer : peers) {
+    for (const auto& [owner, end] : peer->unfinished) owners.insert(owner);
+  }
+  Slice slice(slice_items_);
+  for (int step = 0; step < kScanStepsPerSlice && !slice.spent(); ++step) {
+    std::erase_if(peers, [](const Peer* peer) { return !peer->NeedsScan(); });
+    if (peers.empty()) return;
+    IndexScan scan = peers.front()->scan;
+    scan.Advance(index_, slice_items_, [&](const routing::EnumeratedFilter& filter) {
+      slice.Spend(WriteUnfinishedRoutes(peers, owners, filter));
+    });
+    for (Peer* peer : peers) peer->scan = scan;
+  }
+}
+
+void RouteAdvertiser::EndFullSets(Peer& peer) const {
   std::erase_if(peer.unfinished, [&](const auto& entry) {
     const RouteOwner owner = entry.first;
     // With an end, a peer would take a part for the whole.
     if (!IsLocal(owner)) return true;
     // A peer relies on a shard's routes from their end on, so from then on SUBACKs must wait for
     // that peer.
-    if (!is_scanned(entry) || (owner.is_shard() && !peer.IsAwaited())) return false;
+    if (!peer.scan.HasReached(entry.second) || (owner.is_shard() && !peer.IsAwaited()))
+      return false;
     if (owner.is_shard()) {
       EncodeRoutesEnd(peer.stream.out(), owner);
     } else {
@@ -115,20 +159,28 @@ void RouteAdvertiser::SendSlice(Peer& peer) {
     }
     return true;
   });
-  if (peer.stream.backlog() != backlog) peer.last_slice = peer.stream.last();
 }
 
-std::size_t RouteAdvertiser::WriteUnfinishedRoutes(Peer& peer,
-                                                   const routing::EnumeratedFilter& filter) const {
+void RouteAdvertiser::WriteRoute(Peer& peer, RouteOwner owner, const Route& route) {
+  EncodeRoute(peer.stream.out(), owner, route);
+  peer.stream.Operation();
+  routes_sent_.Add();
+}
+
+std::size_t RouteAdvertiser::WriteUnfinishedRoutes(std::span<Peer* const> peers,
+                                                   const std::set<RouteOwner>& owners,
+                                                   const routing::EnumeratedFilter& filter) {
   std::size_t written = 0;
   std::optional<RouteOwner> previous;  // Destinations are sorted, so all reactors are in a row.
   const auto write = [&](routing::Destination destination) {
     const std::optional<RouteOwner> owner = GetLocalOwner(destination);
     if (!owner || std::exchange(previous, owner) == owner) return;
-    if (!peer.unfinished.contains(*owner) || !IsLocal(*owner)) return;
+    if (!owners.contains(*owner) || !IsLocal(*owner)) return;
     Route route{filter.share, filter.filter};
     CountSubscribers(filter, *owner, route);
-    WriteRoute(peer.stream, *owner, route);
+    for (Peer* peer : peers) {
+      if (peer->unfinished.contains(*owner)) WriteRoute(*peer, *owner, route);
+    }
     ++written;
   };
   for (const routing::Destination destination : filter.destinations) write(destination);
@@ -150,7 +202,7 @@ void RouteAdvertiser::AdvertiseChange(RouteOwner owner, std::string_view share,
   if (peers_.empty()) return;
   const Route route = LookUpRoute(owner, share, filter);
   if (!IsLocal(owner)) return;
-  for (auto& [node, peer] : peers_) WriteRoute(peer.stream, owner, route);
+  for (auto& [node, peer] : peers_) WriteRoute(peer, owner, route);
 }
 
 void RouteAdvertiser::RepeatRoute(std::uint32_t shard, std::string_view share,
@@ -160,7 +212,7 @@ void RouteAdvertiser::RepeatRoute(std::uint32_t shard, std::string_view share,
   for (auto& [node, peer] : peers_) {
     if (!peer.unfinished.contains(owner)) continue;
     if (!route) route = LookUpRoute(owner, share, filter);
-    if (IsLocal(owner)) WriteRoute(peer.stream, owner, *route);
+    if (IsLocal(owner)) WriteRoute(peer, owner, *route);
   }
 }
 

@@ -5,6 +5,10 @@
 // index is the only memory of routes: a route is looked up when it is written. So it does not
 // matter in which order threads report changes, or that changes come between the slices.
 //
+// An owner without routes needs no scan of the index. Peers whose scans stand at the same place
+// share one, so a new leader scans once however many they are. They wait a moment for each other;
+// one that is slower than that continues alone.
+//
 // A shard of another thread may step down at any time, and its filters then leave the index. So
 // its leadership is checked after the index has been read.
 #pragma once
@@ -14,6 +18,8 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <set>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -21,6 +27,7 @@
 #include "broker/store/routes/index_scan.h"
 #include "broker/store/routes/peer_stream.h"
 #include "broker/store/routes/route_table.h"
+#include "storage/base/counter.h"
 #include "storage/base/histogram.h"
 
 namespace tern::replica {
@@ -50,13 +57,14 @@ class RouteAdvertiser {
   void AwaitRoutes(std::function<void()> done);
 
   // Once per turn, before the streams are flushed.
-  void SendSlices();
+  void SendSlices(std::uint64_t now_ms);
   // Once per turn: calls those that have waited long enough.
   void ReleaseBarriers(std::uint64_t now_ms);
   [[nodiscard]] bool busy() const;
 
   // Any thread.
   [[nodiscard]] const Histogram& barrier_seconds() const { return barrier_seconds_; }
+  [[nodiscard]] const Counter& routes_sent() const { return routes_sent_; }
 
  private:
   struct Peer {
@@ -69,11 +77,14 @@ class RouteAdvertiser {
       return !unfinished.empty() && stream.answered() >= last_slice;
     }
 
+    [[nodiscard]] bool NeedsScan() const;
+
     PeerStream& stream;
     bool is_up = false;
     IndexScan scan;
     std::map<RouteOwner, IndexScan::Position> unfinished;  // full sets, and where each ends
     std::uint64_t last_slice = 0;                          // a record number
+    std::uint64_t last_slice_ms = 0;
     std::uint64_t last_skipped = 0;  // the last record that a barrier did not wait for
   };
   struct Barrier {
@@ -88,10 +99,16 @@ class RouteAdvertiser {
   };
 
   [[nodiscard]] bool IsLocal(RouteOwner owner) const;
-  static void BeginFullSet(Peer& peer, RouteOwner owner, std::uint64_t term);
-  void SendSlice(Peer& peer);
-  // Writes the filter for each unfinished owner that has it. Returns how many do.
-  std::size_t WriteUnfinishedRoutes(Peer& peer, const routing::EnumeratedFilter& filter) const;
+  void BeginFullSet(Peer& peer, RouteOwner owner, std::uint64_t term) const;
+  [[nodiscard]] bool MaySendSlice(const Peer& peer) const;
+  // Their scans stand at the same place.
+  void SendSlice(std::vector<Peer*> peers);
+  void EndFullSets(Peer& peer) const;
+  // Writes the filter for each of the peers' unfinished `owners` that has it. Returns how many do.
+  std::size_t WriteUnfinishedRoutes(std::span<Peer* const> peers,
+                                    const std::set<RouteOwner>& owners,
+                                    const routing::EnumeratedFilter& filter);
+  void WriteRoute(Peer& peer, RouteOwner owner, const Route& route);
   [[nodiscard]] Route LookUpRoute(RouteOwner owner, std::string_view share,
                                   std::string_view filter) const;
   // Drops the receipts that are settled; true if none is left.
@@ -105,6 +122,7 @@ class RouteAdvertiser {
   std::deque<Barrier> barriers_;
   std::uint64_t now_ms_ = 0;
   Histogram barrier_seconds_;
+  Counter routes_sent_;
 };
 
 }  // namespace tern::replica

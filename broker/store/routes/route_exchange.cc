@@ -139,7 +139,7 @@ void RouteExchange::ProcessEnded(NodeNumber node, std::uint64_t incarnation) {
 void RouteExchange::Flush(std::uint64_t now_ms) {
   now_ms_ = now_ms;
   table_.Sweep();
-  advertiser_.SendSlices();
+  advertiser_.SendSlices(now_ms);
   forwarder_.Flush(now_ms);
   for (const auto& [node, peer] : peers_) {
     peer->MaybeSendAcknowledgement(now_ms);

@@ -89,6 +89,8 @@ class RouteExchange final : private wire::Taker {
   }
   void Await(std::function<void()> done) { advertiser_.AwaitRoutes(std::move(done)); }
   [[nodiscard]] const Histogram& barrier_seconds() const { return advertiser_.barrier_seconds(); }
+  [[nodiscard]] const Counter& routes_sent() const { return advertiser_.routes_sent(); }
+  [[nodiscard]] std::uint64_t CountScanned() const { return environment_.index.Stats().enumerated; }
 
   // Messages; see MessageForwarder.
   void Publish(const request::Publish& publish) { forwarder_.Forward(publish); }

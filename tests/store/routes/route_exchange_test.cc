@@ -1,8 +1,10 @@
 // What nodes tell each other of their clients' subscriptions, on the simulated net.
 #include "broker/store/routes/route_exchange.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <deque>
 #include <memory>
 #include <set>
@@ -616,6 +618,80 @@ TEST_F(ManyShardsTest, TheyShareOneScanOfTheIndex) {
   for (std::uint32_t shard = 0; shard < kShards; ++shard) {
     ASSERT_EQ(b_.Match(std::to_string(shard)), std::set{LedElsewhere(shard)});
   }
+}
+
+// The first node has many ephemeral routes, and leads what the test gives it.
+class RouteCostTest : public testing::Test {
+ protected:
+  static constexpr std::uint32_t kNodes = 6;
+  static constexpr std::uint64_t kEphemeral = 3000;
+
+  RouteCostTest() {
+    for (std::uint32_t i = 0; i < kNodes; ++i) nodes_.push_back(std::make_unique<Node>(net_, i, 1));
+    for (const auto& node : nodes_) {
+      std::vector<peer::Peer> peers;
+      for (const auto& other : nodes_) {
+        if (other != node) peers.push_back({other->name, other->name, {}});
+      }
+      node->channel->SetPeers(peers);
+      node->channel->Start();
+      for (std::uint32_t i = 0; i < kNodes; ++i) {
+        if (nodes_[i] != node) node->neighbours->Add(NodeNumber(i), nodes_[i]->name, 1, true);
+      }
+    }
+    for (std::uint64_t i = 0; i < kEphemeral; ++i) nodes_[0]->Subscribe("e" + std::to_string(i));
+    TakeScanned();
+  }
+  // Lets the nodes settle, and returns how many laps of its index each has scanned meanwhile.
+  std::vector<std::uint64_t> TakeScanned(std::uint32_t turning = kNodes) {
+    for (int step = 0; step < 2000; ++step) {
+      net_.Step();
+      ++now_ms_;
+      for (std::uint32_t i = 0; i < turning; ++i) nodes_[i]->Turn(now_ms_);
+    }
+    std::vector<std::uint64_t> laps;
+    for (std::uint32_t i = 0; i < kNodes; ++i) {
+      const std::uint64_t total = nodes_[i]->neighbours->CountScanned();
+      laps.push_back((total - std::exchange(scanned_[i], total) + kEphemeral / 2) / kEphemeral);
+    }
+    return laps;
+  }
+
+  peer::SimulatedNet net_{1};
+  std::vector<std::unique_ptr<Node>> nodes_;
+  std::array<std::uint64_t, kNodes> scanned_ = {};
+  std::uint64_t now_ms_ = 1000;
+};
+
+TEST_F(RouteCostTest, AnEmptyShardAndANodeWithoutClientsCostNoScan) {
+  nodes_[1]->BecomeLeader(0, 1);
+  for (const auto& node : nodes_) node->neighbours->Remove(NodeNumber(kNodes - 1));
+  EXPECT_THAT(TakeScanned(kNodes - 1), testing::Each(0U));
+  EXPECT_TRUE(nodes_[2]->KnowsAllShards());
+}
+
+TEST_F(RouteCostTest, ANewLeaderScansOnceForAllPeersAndTheyDoNotSweep) {
+  nodes_[0]->AddMany(LedHere());
+  nodes_[0]->BecomeLeader(0, 1);
+  EXPECT_THAT(TakeScanned(), testing::ElementsAre(1, 0, 0, 0, 0, 0));
+  nodes_[0]->table.StepDown(0);
+  nodes_[1]->AddMany(LedHere());
+  nodes_[1]->BecomeLeader(0, 2);
+  // The new leader also sweeps the routes that it had of the old one.
+  EXPECT_THAT(TakeScanned(), testing::ElementsAre(0, 2, 0, 0, 0, 0));
+  EXPECT_EQ(nodes_[1]->neighbours->routes_sent().Value(), kMany * (kNodes - 1));
+  EXPECT_EQ(nodes_[2]->CountMany(LedElsewhere()), kMany);
+}
+
+TEST_F(RouteCostTest, APeerThatHangsDelaysNoOtherAndGetsItsRoutesLater_G3) {
+  nodes_[0]->AddMany(LedHere());
+  nodes_[0]->BecomeLeader(0, 1);
+  TakeScanned(kNodes - 1);
+  EXPECT_TRUE(nodes_[1]->KnowsAllShards());
+  EXPECT_FALSE(nodes_.back()->KnowsAllShards());
+  TakeScanned();
+  EXPECT_TRUE(nodes_.back()->KnowsAllShards());
+  EXPECT_EQ(nodes_.back()->CountMany(LedElsewhere()), kMany);
 }
 
 // A leader that hears late of its end drops its own filters when the next one has told its.
