@@ -38,7 +38,8 @@ bool LocalSession::Claim(const session::BridgeLogin& login) {
   }
   if (!client_ && !Connect()) return false;
   state_ = State::kClaiming;
-  sessions_.Find(client_)->handshake()->LogInBridge(login);
+  if (session::Handshake* handshake = sessions_.Find(client_)->handshake())
+    handshake->LogInBridge(login);
   return true;
 }
 

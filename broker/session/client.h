@@ -1,7 +1,7 @@
 // One client on one network connection. It splits the input into packets, and hands each to the
 // part that handles it. README.md follows a connection through the parts.
 //
-// The parts share the fields at the top, and keep everything else private. A part that waits for
+// The parts share its public fields, and keep everything else private. A part that waits for
 // a reply pauses reading, so the packets of a connection take effect in their order.
 // A Client lives on its reactor, from the accept until OnClosed().
 #pragma once

@@ -77,6 +77,14 @@ inline Outbound::State& Outbound::state() {
   return *state_;
 }
 
+inline bool Outbound::MayWriteQos0() const noexcept {
+  return !IsBlocked(owner()) && !IsQos0Waiting(queue()) && !holds_qos0();
+}
+
+inline bool Outbound::MaySend() const noexcept {
+  return !has_backlog() && !IsBlocked(owner()) && (state_ == nullptr || state_->window.HasRoom());
+}
+
 void Outbound::Deliver(Publication& publication, const Grant& grant) {
   Client& client = owner();
   const mqtt::MessageView& message = publication.message();
@@ -105,15 +113,13 @@ void Outbound::Deliver(Publication& publication, const Grant& grant) {
     }
   } else if (grant.qos == QoS::k0) {
     if (state_ != nullptr) PaceQos0();
-    if (!IsBlocked(client) && !IsQos0Waiting(queue()) && !holds_qos0()) {
+    if (MayWriteQos0()) {
       return Write(publication, {grant.subscription_identifiers, QoS::k0, grant.retain});
     }
     return CanQueueQos0(message.topic) ? Enqueue(publication, grant)
                                        : drop(ExplainQos0Drop(client));
   }
-  if (!has_backlog() && !IsBlocked(client) && (state_ == nullptr || state_->window.HasRoom())) {
-    return Send(publication, grant);
-  }
+  if (MaySend()) return Send(publication, grant);
   state().window.OnBacklog();
   Enqueue(publication, grant);
   if (IsQos0Waiting(queue())) PaceQos0();
@@ -430,12 +436,10 @@ bool Outbound::HasRoom() const noexcept {
 
 Forecast Outbound::ForecastDelivery(QoS qos, std::string_view topic) const {
   if (qos == QoS::k0) {
-    if (!IsBlocked(owner()) && !IsQos0Waiting(queue()) && !holds_qos0()) return Forecast::kSent;
+    if (MayWriteQos0()) return Forecast::kSent;
     return CanQueueQos0(topic) ? Forecast::kQueued : Forecast::kSlowSubscriber;
   }
-  if (!has_backlog() && !IsBlocked(owner()) && (state_ == nullptr || state_->window.HasRoom())) {
-    return Forecast::kSent;
-  }
+  if (MaySend()) return Forecast::kSent;
   const config::Mqtt& settings = owner().sessions.settings();
   if (settings.max_queued_messages == 0) return Forecast::kQueueFull;
   // The size of the message is not known, so it is taken to be that of the last one.

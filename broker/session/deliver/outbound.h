@@ -1,10 +1,10 @@
 // The deliveries to one client. Each is written at once, waits in the DeliveryQueue, or is dropped.
 //
 // Messages of one QoS keep their order (G4). QoS 0 needs no place in the DeliveryWindow, so it may
-// pass an ephemeral session's messages that wait for one. Nothing passes a retained message.
+// pass messages that wait for one.
 //
 // The store numbers, limits and keeps the deliveries of a durable session. They wait here only
-// while the connection's output is full, or QoS 0 for its turn.
+// while the output is full or records of streams fill the window, and QoS 0 also for its turn.
 #pragma once
 
 #include <cstdint>
@@ -71,7 +71,7 @@ class Outbound {
                                                       mqtt::PacketId packet_id,
                                                       std::uint32_t identifier);
 
-  // Null until a delivery is numbered or has to wait.
+  // Null until the State is needed.
   [[nodiscard]] DeliveryWindow* window() const noexcept {
     return state_ == nullptr ? nullptr : &state_->window;
   }
@@ -96,7 +96,7 @@ class Outbound {
   [[nodiscard]] ClientMemory MeasureMemory();
 
  private:
-  // A client that gets only QoS 0, and takes it at once, needs none of this.
+  // A client that gets only QoS 0 without aliases, and takes it at once, needs none of this.
   struct State {
     explicit State(Client& client) : window(client) {}
 
@@ -116,6 +116,8 @@ class Outbound {
   [[nodiscard]] bool holds_qos0() const noexcept {
     return state_ != nullptr && state_->pacer != nullptr && state_->pacer->holds_qos0();
   }
+  [[nodiscard]] bool MayWriteQos0() const noexcept;
+  [[nodiscard]] bool MaySend() const noexcept;
   // Begins or ends a turn of QoS 1 and 2, if that is due. Requires the State.
   void PaceQos0();
   [[nodiscard]] bool CanQueueQos0(std::string_view topic) const noexcept;

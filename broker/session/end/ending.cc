@@ -1,6 +1,5 @@
 #include "broker/session/end/ending.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "broker/mqtt/decoder.h"
@@ -134,6 +133,7 @@ void Ending::SetReason(Reason reason, std::string_view why, const char* rule) {
   reason_ = reason;
   why_ = why;
   rule_ = rule;
+  has_reason_ = true;
   by_client_ = false;
 }
 
@@ -159,7 +159,7 @@ bool Ending::DelaysClose() {
 
 void Ending::OnClosed(CloseCause cause) {
   Sessions& sessions = client_.sessions;
-  if (rule_ == nullptr) {
+  if (!has_reason_) {
     const std::string_view trouble = client_.connection.trouble();
     SetReason(Reason::kUnspecifiedError, trouble.empty() ? net::ToString(cause) : trouble);
     by_client_ = cause == CloseCause::kPeerClosed || cause == CloseCause::kPeerReset;

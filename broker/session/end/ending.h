@@ -64,9 +64,10 @@ class Ending {
 
   Client& client_;
   std::string_view why_;
-  const char* rule_ = nullptr;                     // null until there is a reason
+  const char* rule_ = "";
   std::optional<std::uint32_t> session_expiry_s_;  // from DISCONNECT
   mqtt::Reason reason_ = mqtt::Reason::kUnspecifiedError;
+  bool has_reason_ = false;
   bool by_client_ = false;
   bool has_disconnected_ = false;
   bool publishes_will_ = true;

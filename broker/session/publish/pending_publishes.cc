@@ -170,8 +170,10 @@ bool PendingPublishes::MayAwaitVersion() {
 
 std::uint64_t PendingPublishes::GetVersionDeadlineMs() {
   std::uint64_t number = entries_.next_number() - entries_.size();
-  while (!AwaitsVersion(*entries_.Find(number))) ++number;
-  return GetStartMs(*entries_.Find(number)) + kVersionWaitMs;
+  while (const UnansweredPublish* entry = entries_.Find(number++)) {
+    if (AwaitsVersion(*entry)) return GetStartMs(*entry) + kVersionWaitMs;
+  }
+  return 0;
 }
 
 void PendingPublishes::StopAwaitingVersions() {

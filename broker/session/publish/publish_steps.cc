@@ -15,6 +15,11 @@ namespace {
 using mqtt::QoS;
 using mqtt::Reason;
 
+// Without its properties.
+mqtt::MessageView ViewPublish(const mqtt::Publish& publish) {
+  return {publish.topic, publish.payload, {}, {}, mqtt::kNoExpiry, publish.qos, publish.retain};
+}
+
 [[gnu::cold]] Rejection ExplainDenial(Client& client, std::string_view topic) {
   // A bridge would fetch the message again after any other reason.
   const Reason invalid = client.is_own_bridge ? Reason::kNotAuthorized : Reason::kTopicNameInvalid;
@@ -102,11 +107,7 @@ bool ClosesOnDenial(Client& client, std::string_view topic) {
 }
 
 mqtt::MessageView MakeMessage(const Client& client, const mqtt::Publish& publish) {
-  mqtt::MessageView message;
-  message.topic = publish.topic;
-  message.payload = publish.payload;
-  message.qos = publish.qos;
-  message.retain = publish.retain;
+  mqtt::MessageView message = ViewPublish(publish);
   if (client.terms.version == mqtt::Version::k5) {
     message.expiry_s = publish.properties.message_expiry_s.value_or(mqtt::kNoExpiry);
     message.properties = client.sessions.buffers().EncodeForwarded(publish.properties);
@@ -138,13 +139,8 @@ void DropPublish(const Client& client, DropReason reason, const mqtt::Publish& p
 
 void TracePublish(const Client& client, TraceStep step, const mqtt::Publish& publish,
                   std::string_view reason) {
-  mqtt::MessageView message;
-  message.topic = publish.topic;
-  message.payload = publish.payload;
-  message.qos = publish.qos;
-  message.retain = publish.retain;
   client.sessions.recorder().Trace(
-      step, client, message,
+      step, client, ViewPublish(publish),
       {.reason = reason, .packet_id = publish.packet_id, .duplicate = publish.dup});
 }
 

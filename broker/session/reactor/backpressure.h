@@ -1,8 +1,8 @@
 // Keeps the clients of a reactor within the node's memory and disk, and slows its publishers down
 // while another thread is behind. See broker/admission/README.md.
 //
-// No pause lasts for as long as its cause: a client's acknowledgements and PINGREQs share its
-// connection, and may be what frees the memory.
+// A pause for memory or for the store ends after a second, even if its cause does not: a client's
+// acknowledgements and PINGREQs share its connection, and may be what frees the memory.
 #pragma once
 
 #include <cstdint>

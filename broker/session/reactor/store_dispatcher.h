@@ -1,5 +1,5 @@
 // Hands each event of the store to the part of the client that awaits it. An event for a client
-// that has gone, or has left the phase that it belongs to, is ignored.
+// that has gone is ignored.
 #pragma once
 
 #include <cstdint>

@@ -25,10 +25,9 @@ Subscription MakeSubscription(const Client& client, const mqtt::Subscription& wa
                               std::uint32_t identifier) {
   Subscription subscription;
   subscription.text = client.mount.QualifySubscription(wanted.filter);
-  subscription.filter = SkipShareName(subscription.text);
-  if (const auto shared = mqtt::ParseShared(subscription.text)) {
-    subscription.share_name = shared->share_name;
-  }
+  const auto shared = mqtt::ParseShared(subscription.text);
+  subscription.filter = shared ? shared->filter : subscription.text;
+  if (shared) subscription.share_name = shared->share_name;
   subscription.options.qos = std::min(wanted.qos, static_cast<mqtt::QoS>(client.max_qos()));
   // A bridge cannot ask for these before 5.0. No Local is not defined for shared subscriptions.
   const bool is_bridge = client.terms.bridge;

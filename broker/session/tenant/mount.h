@@ -1,4 +1,4 @@
-// The one place where a client's names are translated. Inside the broker its topics have a prefix:
+// The one edge at which a client's topics are translated. Inside the broker they have a prefix:
 // that of its tenant (tenancy/names.h), followed by its listener's mount point.
 //
 // A name is qualified when its packet is decoded, and stripped when it is written to the client or

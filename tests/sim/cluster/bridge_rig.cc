@@ -71,7 +71,7 @@ void BridgeStoreLink::Publish(routing::Destination shard, const tern::mqtt::Mess
                               session::Ticket ticket) {
   StoreLink::Publish(shard, message, shared_payload, origin, slots, stamp, ticket);
   if (fault_ != Fault::kBridgeAcksEarly || ticket.connection != bridge_) return;
-  reactor_.PostCall([this, ticket] { sessions_->OnPublished(ticket, true); });
+  reactor_.PostCall([this, ticket] { sessions_->events().OnPublished(ticket, true); });
 }
 
 // A remote session without a subscription has sent no PUBREL, so the release is the bridge's own.
@@ -82,7 +82,7 @@ void BridgeStoreLink::ReleaseQos2(net::ConnectionHandle connection, std::uint16_
     return StoreLink::ReleaseQos2(connection, packet_id);
   }
   reactor_.PostCall([this, connection, packet_id] {
-    sessions_->OnQos2Released(connection, packet_id, tern::mqtt::Reason::kSuccess);
+    sessions_->events().OnQos2Released(connection, packet_id, tern::mqtt::Reason::kSuccess);
   });
 }
 

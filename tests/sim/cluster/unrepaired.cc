@@ -158,7 +158,7 @@ void HastyStoreLink::SetRetained(const tern::mqtt::MessageView& message,
   StoreLink::SetRetained(message, shared_payload, {});
   if (ticket.number == 0) return;
   reactor_.PostCall(
-      [this, ticket] { sessions_->OnRetainedSet(ticket, tern::mqtt::Reason::kSuccess); });
+      [this, ticket] { sessions_->events().OnRetainedSet(ticket, tern::mqtt::Reason::kSuccess); });
 }
 
 void UnfencedStoreLink::Submit(replica::Request&& request) {
