@@ -91,7 +91,7 @@ TEST_F(NodeProblems, ATenantJustBelowItsQuotaIsListedWhileItIsRejected) {
   CounterProblems counters;
   const auto check = [&](std::int64_t seconds, std::uint64_t rejections) {
     facts_.now_s += seconds;
-    facts_.storage_rejections["acme"] = rejections;
+    facts_.quota_rejections["acme"][tenancy::kStoredBytes] = rejections;
     v1::NodeFindings findings;
     counters.Check(facts_, findings);
     return NameProblems(findings.items());
@@ -101,6 +101,29 @@ TEST_F(NodeProblems, ATenantJustBelowItsQuotaIsListedWhileItIsRejected) {
   EXPECT_THAT(check(CounterProblems::kListedSeconds, 8), IsEmpty());
   facts_.full_tenants["acme"] = "max_stored_bytes";
   EXPECT_THAT(check(5, 9), IsEmpty()) << "FindNodeProblems lists it";
+}
+
+TEST_F(NodeProblems, ATenantThatReachedAQuotaBetweenTwoChecksIsListedForAMinute) {
+  for (const auto quota : {tenancy::kConnections, tenancy::kMessageRate, tenancy::kByteRate}) {
+    CounterProblems counters;
+    facts_.quota_rejections["acme"] = {};
+    facts_.tenants_at_quota.clear();
+    const auto check = [&](std::int64_t seconds, std::uint64_t rejections) {
+      facts_.now_s += seconds;
+      facts_.quota_rejections["acme"][quota] = rejections;
+      v1::NodeFindings findings;
+      counters.Check(facts_, findings);
+      return findings;
+    };
+    EXPECT_THAT(check(0, 0).items(), IsEmpty());
+    const v1::NodeFindings findings = check(10, 3);
+    ASSERT_THAT(NameProblems(findings.items()), ElementsAre("warning tenant_at_quota acme"));
+    EXPECT_THAT(findings.ShortDebugString(),
+                testing::HasSubstr(std::string(tenancy::kQuotaKeys[quota])));
+    EXPECT_THAT(check(CounterProblems::kListedSeconds, 3).items(), IsEmpty());
+    facts_.tenants_at_quota["acme"] = "publish_rate";
+    EXPECT_THAT(check(10, 4).items(), IsEmpty()) << "FindNodeProblems lists it";
+  }
 }
 
 TEST_F(NodeProblems, RefusedFilesAreListedUntilTheyLoad) {

@@ -116,10 +116,8 @@ void ReadReachedQuotas(NodeCalls& calls, NodeFacts& facts) {
     const QuotaState state(calls.store().shared().ledger, tenant);
     if (state.is_reached[tenancy::kStoredBytes])
       facts.full_tenants[tenant.name] = state.DescribeStorage();
-    if (tenant.quotas.max_stored_bytes != 0) {
-      facts.storage_rejections[tenant.name] =
-          state.usage.totals[tenancy::figure::kRejected + tenancy::kStoredBytes];
-    }
+    std::copy_n(state.usage.totals.begin() + tenancy::figure::kRejected, tenancy::kQuotaKeys.size(),
+                facts.quota_rejections[tenant.name].begin());
     std::string others = state.DescribeOtherQuotas();
     if (!others.empty() && tenant.state == tenancy::State::kEnabled)
       facts.tenants_at_quota[tenant.name] = std::move(others);

@@ -207,17 +207,36 @@ void CounterProblems::Check(const NodeFacts& facts, v1::NodeFindings& findings) 
         MakeProblem(problem::kMessagesDropped, facts.node,
                     "node " + facts.node + " drops messages at a limit: " + reasons, facts.node);
   }
-  // A tenant whose backlog is being consumed is mostly just below its quota.
-  std::size_t listed = facts.full_tenants.size();
-  for (const auto& [tenant, count] : facts.storage_rejections) {
-    const std::string name = "$tenant/" + tenant;
-    // The first count includes what other nodes rejected long ago.
-    before.try_emplace(name, Seen{.count = count});
-    if (!has_grown(name, count) || facts.full_tenants.contains(tenant) || ++listed > kTenantsMax)
-      continue;
-    *findings.add_items() = MakeProblem(problem::kTenantFull, tenant,
-                                        "the tenant was rejected at max_stored_bytes in the last "
-                                        "minute; 'ternctl tenant show' says what it stores");
+  // A tenant may be at a quota only between two checks: in a burst, or while its backlog is being
+  // consumed.
+  std::size_t full = facts.full_tenants.size();
+  std::size_t at_quota = facts.tenants_at_quota.size();
+  for (const auto& [tenant, counts] : facts.quota_rejections) {
+    const std::string prefix = "$tenant/" + tenant + "/";
+    const bool is_new = !before.contains(prefix);
+    seen_[prefix] = {};
+    const auto was_rejected = [&, &rejections = counts](std::size_t quota) {
+      if (rejections[quota] == 0) return false;
+      const std::string name = prefix + std::to_string(quota);
+      // The first count includes what other nodes rejected long ago.
+      if (is_new) before[name].count = rejections[quota];
+      return has_grown(name, rejections[quota]);
+    };
+    reasons.clear();
+    for (std::size_t quota = 0; quota < tenancy::kStoredBytes; ++quota) {
+      if (was_rejected(quota)) add_reason(std::string(tenancy::kQuotaKeys[quota]), reasons);
+    }
+    if (!reasons.empty() && !facts.tenants_at_quota.contains(tenant) && ++at_quota <= kTenantsMax) {
+      *findings.add_items() = MakeProblem(
+          problem::kTenantAtQuota, tenant,
+          "the tenant was slowed down or rejected at " + reasons + " in the last minute");
+    }
+    if (was_rejected(tenancy::kStoredBytes) && !facts.full_tenants.contains(tenant) &&
+        ++full <= kTenantsMax) {
+      *findings.add_items() = MakeProblem(problem::kTenantFull, tenant,
+                                          "the tenant was rejected at max_stored_bytes in the last "
+                                          "minute; 'ternctl tenant show' says what it stores");
+    }
   }
   const bool discards = has_grown("snapshots", facts.discarded_snapshots);
   if (discards || !facts.catch_up.empty()) {

@@ -2,11 +2,13 @@
 // deploy/prometheus/alerts.rules.yml.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
 
+#include "broker/tenancy/usage/figures.h"
 #include "ternmq/admin/v1/admin.pb.h"
 #include "ternmq/admin/v1/problems.pb.h"
 
@@ -57,8 +59,9 @@ struct NodeFacts {
   bool is_auth_breaker_open = false;
   std::map<std::string, std::string> unapplied_definitions;  // why, by stream or queue
   // These count from the node's start.
-  std::map<std::string, std::uint64_t> drops;               // by reason
-  std::map<std::string, std::uint64_t> storage_rejections;  // by tenant with max_stored_bytes
+  std::map<std::string, std::uint64_t> drops;  // by reason
+  // By tenant with quotas, and by tenancy::Quota. A rate counts pauses.
+  std::map<std::string, std::array<std::uint64_t, tenancy::kQuotaKeys.size()>> quota_rejections;
   std::string catch_up;  // its progress; empty once the replicas have caught up
   std::uint64_t discarded_snapshots = 0;
   // What each has reached, in words: max_stored_bytes, and the other quotas.
