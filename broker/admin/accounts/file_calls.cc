@@ -23,10 +23,7 @@ namespace v1 = ternmq::admin::v1;
 class FilePage {
  public:
   FilePage(const v1::ListFileRequest& request, std::size_t first)
-      : prefix_(request.prefix()),
-        first_(first),
-        limit_(request.limit() == 0 ? Page::kRowsUsual
-                                    : std::min(request.limit(), Page::kRowsMax)) {}
+      : prefix_(request.prefix()), first_(first), limit_(Page::ClampLimit(request.limit())) {}
 
   // Returns whether the entry belongs on the page. `bytes` is the size of its other fields.
   bool Admit(std::string_view name, std::size_t bytes) {

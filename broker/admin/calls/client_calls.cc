@@ -10,7 +10,6 @@
 #include "broker/admin/calls/page.h"
 #include "broker/admin/calls/row_writers.h"
 #include "broker/session/client.h"
-#include "storage/base/fields.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {
@@ -97,14 +96,9 @@ void Show(const NodeCalls& node, const ClientFacts& facts, v1::Client& client) {
 
 Outcome ListOwnClients(NodeCalls& node, const v1::ListClientsRequest& request,
                        v1::ListClientsResponse& answer) {
-  const auto place = ParseCursor(request.cursor());
-  FieldReader reader(place ? std::span<const std::uint8_t>(*place)
-                           : std::span<const std::uint8_t>());
-  const bool begins = request.cursor().empty();
-  auto reactor = begins ? 0 : reader.Get<std::uint32_t>();
-  auto from = begins ? 0 : reader.Get<std::uint32_t>();
-  if (!place || !reader.Complete())
-    return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
+  std::uint32_t reactor = 0;
+  std::uint32_t from = 0;
+  if (!DecodeCursor(request.cursor(), reactor, from)) return RejectCursor();
 
   Page page(request.limit());
   std::vector<ClientFacts> clients;
@@ -122,12 +116,7 @@ Outcome ListOwnClients(NodeCalls& node, const v1::ListClientsRequest& request,
   }
   if (!Complete(node, clients)) return TooSlow();
   for (const ClientFacts& facts : clients) Show(node, facts, *answer.add_clients());
-  if (reactor < node.reactors().size()) {
-    FieldWriter next;
-    next.Put(reactor);
-    next.Put(from);
-    answer.set_next(CursorText(next.Take()));
-  }
+  if (reactor < node.reactors().size()) answer.set_next(EncodeCursor(reactor, from));
   return {};
 }
 

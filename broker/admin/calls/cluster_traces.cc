@@ -146,8 +146,7 @@ Outcome ReadClusterTrace(const Cluster& cluster, const v1::ReadTraceRequest& req
   const TraceName name = ParseName(request.trace_id());
   if (name.traces.empty()) return NoTrace(request.trace_id());
   auto places = ParsePlaces(request.cursor(), name.traces.size());
-  if (!places)
-    return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
+  if (!places) return RejectCursor();
 
   const std::int64_t began_us = NowUs();
   std::vector<NodeCall<v1::ReadTraceRequest, v1::ReadTraceResponse>> readings;

@@ -84,31 +84,9 @@ std::optional<Begun> Begin(const streams::Catalog& catalog, const replica::Store
   return begun;
 }
 
-std::optional<QueuePlace> ParseQueuePlace(const std::string& cursor, std::uint32_t shards) {
-  const auto bytes = ParseCursor(cursor);
-  if (!bytes) return std::nullopt;
-  FieldReader reader(*bytes);
-  QueuePlace place;
-  place.shard = reader.Get<std::uint32_t>();
-  place.session = replica::SessionId(reader.Get<std::uint64_t>());
-  place.next = reader.Get<std::uint64_t>();
-  place.last = reader.Get<std::uint64_t>();
-  if (!reader.Complete() || place.shard >= shards) return std::nullopt;
-  return place;
-}
-
-std::string TextOf(const QueuePlace& place) {
-  FieldWriter writer;
-  writer.Put(place.shard);
-  writer.Put(place.session.raw());
-  writer.Put(place.next);
-  writer.Put(place.last);
-  return CursorText(writer.Take());
-}
-
 Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
                       v1::ExportSessionResponse& answer) {
-  std::optional<QueuePlace> place;
+  QueuePlace place;
   if (request.cursor().empty()) {
     replica::ShardLoop& store = node.store().OfClient(request.client_id());
     auto begun = Ask(store.loop(), [&leader = store.view(), client_id = request.client_id(),
@@ -121,14 +99,17 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
     answer.mutable_session()->Swap(&(*begun)->session);
     place = (*begun)->place;
   } else {
-    place = ParseQueuePlace(request.cursor(), node.store().shards());
-    if (!place)
-      return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
+    std::uint64_t session = 0;
+    if (!DecodeCursor(request.cursor(), place.shard, session, place.next, place.last) ||
+        place.shard >= node.store().shards()) {
+      return RejectCursor();
+    }
+    place.session = replica::SessionId(session);
   }
-  replica::ShardLoop& store = node.store().OfShard(place->shard);
+  replica::ShardLoop& store = node.store().OfShard(place.shard);
   std::size_t bytes = 0;
-  while (place->next <= place->last && bytes < kExportBytes) {
-    auto slice = Await<QueueSlice>(store.loop(), [&store, place = *place](auto promise) {
+  while (place.next <= place.last && bytes < kExportBytes) {
+    auto slice = Await<QueueSlice>(store.loop(), [&store, place](auto promise) {
       ReadQueue(store, place, std::move(promise));
     });
     if (!slice) return TooSlow();
@@ -138,9 +119,11 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
       bytes += message.ByteSizeLong();
       answer.add_queued()->Swap(&message);
     }
-    place->next = slice->next;
+    place.next = slice->next;
   }
-  if (place->next <= place->last) answer.set_next(TextOf(*place));
+  if (place.next <= place.last) {
+    answer.set_next(EncodeCursor(place.shard, place.session.raw(), place.next, place.last));
+  }
   return {};
 }
 
@@ -161,8 +144,7 @@ MessageSlice ReadMessages(const StoreClient::RetainedPage& page) {
 Outcome ExportRetained(NodeCalls& node, const v1::ExportRetainedRequest& request,
                        v1::ExportRetainedResponse& answer) {
   const auto place = ParseCursor(request.cursor());
-  if (!place)
-    return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
+  if (!place) return RejectCursor();
   std::optional<std::string> from(AsText(*place));
   // "#" does not match topics that start with '$', so a second scan follows it.
   const std::string root = std::string(tenancy::kPrefix) + request.tenant();

@@ -39,10 +39,7 @@ template <typename Request, typename Response>
 Outcome ListParts(const Cluster& cluster, const std::vector<std::string>& parts, const auto& read,
                   int (Response::*count_rows)() const, Request request, Response& response) {
   std::optional<ListPosition> position = ParseListPosition(request.cursor());
-  if (!position) {
-    return {Outcome::Kind::kInvalid,
-            "cursor: invalid; pass the value of next from the previous page"};
-  }
+  if (!position) return RejectCursor();
   auto part = std::ranges::lower_bound(parts, position->part);
   // The node of that part has gone, and its clients with it.
   if (part != parts.end() && *part != position->part) position->cursor.clear();

@@ -18,4 +18,9 @@ std::optional<std::vector<std::uint8_t>> ParseCursor(std::string_view text) {
   return auth::DecodeBase64Url(text);
 }
 
+Outcome RejectCursor() {
+  return {Outcome::Kind::kInvalid,
+          "cursor: invalid; pass the value of next from the previous page"};
+}
+
 }  // namespace tern::admin

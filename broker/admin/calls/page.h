@@ -6,12 +6,16 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "broker/admin/api/outcome.h"
+#include "storage/base/fields.h"
 
 namespace tern::admin {
 
@@ -22,9 +26,11 @@ class Page {
   static constexpr auto kTimeMax = std::chrono::milliseconds(500);
 
   // `limit`: as asked for; 0: the usual.
+  [[nodiscard]] static std::uint32_t ClampLimit(std::uint32_t limit) {
+    return limit == 0 ? kRowsUsual : std::min(limit, kRowsMax);
+  }
   explicit Page(std::uint32_t limit)
-      : rows_(limit == 0 ? kRowsUsual : std::min(limit, kRowsMax)),
-        until_(std::chrono::steady_clock::now() + kTimeMax) {}
+      : rows_(ClampLimit(limit)), until_(std::chrono::steady_clock::now() + kTimeMax) {}
 
   // Rows that still have room; 0: the page is full, or its time is up.
   [[nodiscard]] std::uint32_t wanted() const {
@@ -41,5 +47,37 @@ class Page {
 [[nodiscard]] std::string CursorText(std::span<const std::uint8_t> place);
 // Nothing: this is no cursor.
 [[nodiscard]] std::optional<std::vector<std::uint8_t>> ParseCursor(std::string_view text);
+[[nodiscard]] Outcome RejectCursor();
+
+// A cursor of unsigned numbers and strings.
+[[nodiscard]] std::string EncodeCursor(const auto&... fields) {
+  FieldWriter writer;
+  const auto put = [&writer]<typename Field>(const Field& field) {
+    if constexpr (std::unsigned_integral<Field>) {
+      writer.Put(field);
+    } else {
+      writer.PutText(field);
+    }
+  };
+  (put(fields), ...);
+  return CursorText(writer.Take());
+}
+
+// False if the cursor is invalid. An empty one leaves the fields unchanged.
+[[nodiscard]] bool DecodeCursor(std::string_view text, auto&... fields) {
+  if (text.empty()) return true;
+  const auto bytes = ParseCursor(text);
+  if (!bytes) return false;
+  FieldReader reader(*bytes);
+  const auto get = [&reader]<typename Field>(Field& field) {
+    if constexpr (std::unsigned_integral<Field>) {
+      field = reader.Get<Field>();
+    } else {
+      field = reader.GetText();
+    }
+  };
+  (get(fields), ...);
+  return reader.Complete();
+}
 
 }  // namespace tern::admin

@@ -61,8 +61,7 @@ Outcome ListRetained(NodeCalls& node, const v1::ListRetainedRequest& request,
     return {Kind::kInvalid, "filter: a shared subscription filter cannot match retained messages"};
   }
   const auto place = ParseCursor(request.cursor());
-  if (!place)
-    return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
+  if (!place) return RejectCursor();
   std::optional<std::string> from = AsString(*place);
   const bool adds_tenants = request.filter().empty() && request.tenant().empty() &&
                             node.GetAccounts()->reserves_tenant_prefix;

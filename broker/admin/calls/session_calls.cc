@@ -46,8 +46,7 @@ void Show(const replica::StoreView& leader, std::uint32_t shard,
 Outcome ListOwnSessions(NodeCalls& node, const v1::ListSessionsRequest& request,
                         v1::ListSessionsResponse& answer) {
   std::optional<RecordPlace> place = ParseRecordPlace(request.cursor());
-  if (!place)
-    return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
+  if (!place) return RejectCursor();
   const std::uint32_t shards = node.store().shards();
   Page page(request.limit());
   while (place->shard < shards) {

@@ -11,7 +11,6 @@
 #include "broker/admin/calls/subscription_query.h"
 #include "broker/session/client.h"
 #include "broker/store/protocol/shard_map.h"
-#include "storage/base/fields.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
 namespace tern::admin {
@@ -128,28 +127,7 @@ SubscriptionSlice ReadDurable(const replica::StoreView& leader, const Subscripti
 }
 
 std::string TextOf(const Place& place) {
-  FieldWriter writer;
-  writer.Put(place.home);
-  writer.PutText(place.client_id);
-  writer.PutText(place.filter);
-  writer.Put(place.slot);
-  writer.Put(place.place);
-  return CursorText(writer.Take());
-}
-
-std::optional<Place> ParsePlace(const std::string& cursor) {
-  Place place;
-  if (cursor.empty()) return place;
-  const auto bytes = ParseCursor(cursor);
-  if (!bytes) return std::nullopt;
-  FieldReader reader(*bytes);
-  place.home = reader.Get<std::uint32_t>();
-  place.client_id = reader.GetText();
-  place.filter = reader.GetText();
-  place.slot = reader.Get<std::uint32_t>();
-  place.place = reader.Get<std::uint32_t>();
-  if (!reader.Complete()) return std::nullopt;
-  return place;
+  return EncodeCursor(place.home, place.client_id, place.filter, place.slot, place.place);
 }
 
 class Lister {
@@ -165,10 +143,11 @@ class Lister {
                  : shards_ + static_cast<std::uint32_t>(node.reactors().size())) {}
 
   Outcome List(v1::ListSubscriptionsResponse& answer) {
-    const auto parsed = ParsePlace(request_.cursor());
-    if (!parsed)
-      return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
-    Place place = *parsed;
+    Place place;
+    if (!DecodeCursor(request_.cursor(), place.home, place.client_id, place.filter, place.slot,
+                      place.place)) {
+      return RejectCursor();
+    }
     const bool only = !request_.client_id().empty();
     if (only && request_.cursor().empty()) {
       if (Outcome found = FindClient(place); !found.done()) return found;

@@ -7,6 +7,7 @@
 
 #include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/node_calls.h"
+#include "broker/admin/calls/page.h"
 #include "broker/admin/calls/record_pages.h"
 #include "broker/admin/calls/shard_range.h"
 #include "broker/admin/calls/stored_message.h"
@@ -70,8 +71,7 @@ std::optional<PendingEnd> ShowPendingEnd(const replica::StoreView& leader, std::
 Outcome ExportOwnWills(NodeCalls& node, const v1::ExportWillsRequest& request,
                        v1::ExportWillsResponse& answer) {
   std::optional<RecordPlace> place = ParseRecordPlace(request.cursor());
-  if (!place)
-    return {Kind::kInvalid, "cursor: invalid; pass the value of next from the previous page"};
+  if (!place) return RejectCursor();
   const std::uint32_t shards = node.store().shards();
   std::size_t bytes = 0;
   while (place->shard < shards && bytes < kExportBytes) {

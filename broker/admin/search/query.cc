@@ -54,7 +54,7 @@ Outcome ParseSearchQuery(const ternmq::admin::v1::SearchClientsRequest& request,
   const std::optional<SortOrder> order = ParseSortOrder(request.sort());
   if (!order) return {kInvalid, "sort: expected client_id, queued or dropped"};
   query.order = *order;
-  query.limit = request.limit() == 0 ? Page::kRowsUsual : std::min(request.limit(), Page::kRowsMax);
+  query.limit = Page::ClampLimit(request.limit());
   if (!request.cursor().empty() && !ReadSearchCursor(request.cursor(), query)) {
     return {kInvalid,
             "cursor: invalid; pass the value of next from the previous page of the same search"};

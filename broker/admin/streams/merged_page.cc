@@ -185,8 +185,7 @@ Outcome ReadMergedPage(NodeCalls& node, const std::shared_ptr<const streams::Cat
                                            : cursor.Decode(request.cursor(), stream);
   if (!begun.done()) return begun;
   const bool is_past_end = session::ReadWallTimeUs() - kLateRecordUs >= cursor.to_us;
-  const std::uint32_t limit =
-      request.limit() == 0 ? Page::kRowsUsual : std::min(request.limit(), Page::kRowsMax);
+  const std::uint32_t limit = Page::ClampLimit(request.limit());
   streams::call::Read read{.key = {},
                            .filter = QualifyStreamFilter(stream.name, request.filter()),
                            .records_max = limit};
