@@ -1,5 +1,4 @@
-#include "broker/admin/handlers/client_shedding.h"
-
+// One node's part in a rebalance: counts its clients, and disconnects some of them.
 #include <algorithm>
 #include <array>
 #include <map>
@@ -8,6 +7,7 @@
 #include <vector>
 
 #include "broker/admin/calls/ask.h"
+#include "broker/admin/handlers/status_calls.h"
 #include "broker/session/client.h"
 #include "ternmq/admin/v1/rebalance.pb.h"
 

@@ -18,5 +18,6 @@ struct StatusSources {
 
 void AddStatusCalls(const StatusSources& sources, Cluster& cluster);
 void AddShardCalls(const StatusSources& sources, Cluster& cluster);
+void AddClientShedding(const StatusSources& sources, bool is_arbiter, Cluster& cluster);
 
 }  // namespace tern::admin

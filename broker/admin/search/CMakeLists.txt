@@ -3,7 +3,6 @@ tern_library(tern_admin_search
     coordinator.cc
     node_scan.cc
     query.cc
-    search_calls.cc
     top_rows.cc
   DEPS tern_base tern_tenancy tern_net tern_session tern_shard tern_leader tern_store_loop tern_admin_api tern_admin_calls
        tern_admin_nodes

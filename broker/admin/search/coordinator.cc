@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/admin/calls/ask.h"
 #include "broker/admin/search/node_scan.h"
 #include "broker/admin/search/top_rows.h"
 
@@ -188,6 +189,16 @@ class SearchCoordinator {
   std::set<std::string_view> listed_;
 };
 
+Outcome RunSearch(const Cluster& cluster, const v1::SearchClientsRequest& request,
+                  v1::SearchClientsResponse& response) {
+  std::vector<Cluster::Member> members;
+  if (Outcome listing = cluster.nodes().ListMembers(members); !listing.done()) return listing;
+  const auto run = [&cluster](std::vector<ScanCall>& calls) {
+    cluster.CallEach(rpc::ScanClients, calls, kPatience);
+  };
+  return SearchClients(members, run, request, response);
+}
+
 }  // namespace
 
 Outcome SearchClients(const std::vector<Cluster::Member>& nodes, const RunScanCalls& run,
@@ -199,6 +210,11 @@ Outcome SearchClients(const std::vector<Cluster::Member>& nodes, const RunScanCa
     return RejectUnknownNode(query.node);
   }
   return SearchCoordinator(query, run, response).Search(nodes, request);
+}
+
+void AddSearchCalls(NodeCalls& node, Cluster& cluster) {
+  cluster.Add(rpc::ScanClients, node.Bind(RunScanStep));
+  cluster.Add(rpc::SearchClients, nullptr, RunSearch);
 }
 
 }  // namespace tern::admin

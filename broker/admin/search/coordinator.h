@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/admin/api/outcome.h"
+#include "broker/admin/calls/node_calls.h"
 #include "broker/admin/nodes/cluster.h"
 #include "ternmq/admin/v1/search.pb.h"
 
@@ -19,5 +20,7 @@ using RunScanCalls = std::function<void(std::vector<ScanCall>& calls)>;
 Outcome SearchClients(const std::vector<Cluster::Member>& nodes, const RunScanCalls& run,
                       const ternmq::admin::v1::SearchClientsRequest& request,
                       ternmq::admin::v1::SearchClientsResponse& response);
+
+void AddSearchCalls(NodeCalls& node, Cluster& cluster);
 
 }  // namespace tern::admin

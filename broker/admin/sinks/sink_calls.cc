@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/admin/sinks/sink_info.h"
-#include "broker/admin/sinks/sink_probe.h"
+#include "broker/admin/sinks/sink_report.h"
 #include "broker/admin/streams/dead_letters.h"
 #include "broker/admin/streams/definition_calls.h"
 #include "broker/admin/streams/stream_calls.h"

@@ -1,5 +1,4 @@
-#include "broker/admin/sinks/sink_probe.h"
-
+// `ternctl sink test`: tries a sink's target over a connection of its own, and writes nothing.
 #include <absl/strings/escaping.h>
 
 #include <algorithm>
@@ -9,6 +8,7 @@
 #include <vector>
 
 #include "broker/admin/calls/publish_request.h"
+#include "broker/admin/sinks/sink_report.h"
 #include "broker/admin/streams/stream_status.h"
 #include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"

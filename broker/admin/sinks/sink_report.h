@@ -19,6 +19,11 @@ namespace tern::admin {
 [[nodiscard]] ternmq::admin::v1::SinkReport MakeSinkReport(
     const sink::Sinks& sinks, const std::set<std::uint32_t>& led_shards);
 
+// Blocks for up to about 10 seconds. The sink need only be in this node's configuration.
+Outcome ProbeSink(NodeCalls& node, const sink::Sinks& sinks,
+                  const ternmq::admin::v1::TestSinkRequest& request,
+                  ternmq::admin::v1::TestSinkResponse& response);
+
 // The service NodeSinks.
 void AddNodeSinkCalls(NodeCalls& node, const sink::Sinks& sinks, Cluster& cluster);
 

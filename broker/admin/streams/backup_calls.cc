@@ -1,5 +1,4 @@
-#include "broker/admin/streams/backup_calls.h"
-
+// The calls with which a backup reads the records of streams, and a restore writes them.
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -9,6 +8,7 @@
 
 #include "broker/admin/calls/stored_message.h"
 #include "broker/admin/streams/shard_rpc.h"
+#include "broker/admin/streams/stream_calls.h"
 #include "broker/tenancy/names.h"
 #include "ternmq/admin/v1/stream_backup.pb.h"
 

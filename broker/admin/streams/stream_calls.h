@@ -13,5 +13,6 @@ namespace tern::admin {
 }
 
 void AddStreamCalls(NodeCalls& node, Cluster& cluster);
+void AddStreamBackupCalls(NodeCalls& node, Cluster& cluster);
 
 }  // namespace tern::admin

@@ -1,5 +1,4 @@
-#include "broker/admin/tenants/tenant_calls.h"
-
+// The routes of tenants.proto. Each works from any node.
 #include <array>
 #include <string>
 #include <utility>
@@ -7,6 +6,7 @@
 #include "broker/accounts/validation.h"
 #include "broker/admin/accounts/table_page.h"
 #include "broker/admin/streams/definition_service.h"
+#include "broker/admin/tenants/tenant_service.h"
 #include "broker/admin/tenants/tenant_usage.h"
 #include "broker/tenancy/names.h"
 #include "ternmq/admin/v1/tenants.pb.h"

@@ -67,4 +67,6 @@ class TenantService {
   tenancy::Quotas defaults_;
 };
 
+void AddTenantCalls(TenantService& service, Cluster& cluster);
+
 }  // namespace tern::admin
