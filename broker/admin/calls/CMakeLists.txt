@@ -8,7 +8,6 @@ tern_library(tern_admin_calls
     client_calls.cc
     cluster_calls.cc
     cluster_drain.cc
-    cluster_traces.cc
     export_calls.cc
     feed_calls.cc
     feeds.cc
