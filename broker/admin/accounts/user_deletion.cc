@@ -38,101 +38,85 @@ std::string MakeUnknownPassword() {
   return password;
 }
 
-class UserDeletion {
- public:
-  UserDeletion(const auth::AccountSource& accounts, const Cluster& cluster)
-      : accounts_(accounts), cluster_(cluster) {}
-
-  Outcome Run(const v1::AccountName& request, v1::AccountRevision& response) const {
-    v1::User user;
-    if (Outcome outcome = cluster_.Call(rpc::GetUser, request, user); !outcome.done())
-      return outcome;
-    v1::ChangeUserRequest lock;
-    lock.set_name(request.name());
-    if (user.restricted() || user.disabled() || !user.client_id().empty() ||
-        !user.tenant().empty()) {
-      lock.set_disabled(true);
-    } else if (user.has_password()) {
-      // Disabling it would leave a ban behind (accounts/deletion.h).
-      lock.set_password(MakeUnknownPassword());
-    } else {
-      return ChangeAccounts(cluster_, rpc::DeleteUser, request,
-                            response);  // It neither admits nor restricts anybody.
-    }
-    if (Outcome outcome = cluster_.Call(rpc::UpdateUser, lock, response); !outcome.done()) {
-      if (outcome.kind() != Outcome::Kind::kTimeout) return outcome;
-      return {outcome.kind(), "the user is not deleted yet; repeat the deletion. Locking it out: " +
-                                  outcome.sentence()};
-    }
-    if (const Outcome outcome = DeleteSessions(user); !outcome.done()) {
-      return {Outcome::Kind::kTimeout,
-              "the user is locked out, but not deleted, because it may still have sessions; repeat "
-              "the deletion. Cause: " +
-                  outcome.sentence()};
-    }
-    return ChangeAccounts(cluster_, rpc::DeleteUser, request, response);
-  }
-
- private:
-  using Deadline = std::chrono::steady_clock::time_point;
-
-  [[nodiscard]] Outcome DeleteSessions(const v1::User& user) const {
-    v1::ListSessionsRequest request;
-    request.set_user(user.name());
-    request.set_limit(kSessionsPerPage);
-    const Deadline deadline = std::chrono::steady_clock::now() + kSessionDeletionTimeout;
-    Outcome outcome;
-    while (std::chrono::steady_clock::now() < deadline) {
-      v1::ListSessionsResponse page;
-      outcome = cluster_.Call(rpc::ListSessions, request, page);
-      if (outcome.done() && !page.missing().empty()) {
-        outcome = {Outcome::Kind::kUnavailable, page.missing(0).reason()};
-      }
-      if (outcome.done()) outcome = DeletePage(page, user.tenant(), deadline);
-      if (!outcome.done()) {
-        std::this_thread::sleep_for(kSessionDeletionPause);
-        continue;
-      }
-      if (page.next().empty()) return {};
-      request.set_cursor(page.next());
-    }
-    return outcome.done() ? ReportTooManySessions() : outcome;
-  }
-
-  [[nodiscard]] Outcome DeletePage(const v1::ListSessionsResponse& page, const std::string& tenant,
-                                   Deadline deadline) const {
-    const bool has_tenants = accounts_.Get()->reserves_tenant_prefix;
-    const int threads = std::min(kDeletionThreads, page.sessions_size());
-    const auto delete_share = [&](int first) -> Outcome {
-      for (int i = first; i < page.sessions_size(); i += threads) {
-        if (std::chrono::steady_clock::now() > deadline) return ReportTooManySessions();
-        v1::DeleteSessionRequest request;
-        request.set_client_id(page.sessions(i).client_id());
-        // A token can use the same name in another tenant.
-        if (has_tenants && tenancy::SplitName(request.client_id()).tenant != tenant) continue;
-        v1::DeleteSessionResponse response;
-        Outcome outcome = cluster_.Call(rpc::DeleteSession, request, response);
-        if (!outcome.done() && outcome.kind() != Outcome::Kind::kNotFound) return outcome;
-      }
-      return {};
-    };
-    std::vector<std::future<Outcome>> shares(threads);
-    for (int i = 0; i < threads; ++i) shares[i] = std::async(std::launch::async, delete_share, i);
-    for (std::future<Outcome>& share : shares) {
-      if (Outcome outcome = share.get(); !outcome.done()) return outcome;
+Outcome DeletePage(const AccountService& service, const Cluster& cluster,
+                   const v1::ListSessionsResponse& page, const std::string& tenant,
+                   std::chrono::steady_clock::time_point deadline) {
+  const bool has_tenants = service.source().Get()->reserves_tenant_prefix;
+  const int threads = std::min(kDeletionThreads, page.sessions_size());
+  const auto delete_share = [&](int first) -> Outcome {
+    for (int i = first; i < page.sessions_size(); i += threads) {
+      if (std::chrono::steady_clock::now() > deadline) return ReportTooManySessions();
+      v1::DeleteSessionRequest request;
+      request.set_client_id(page.sessions(i).client_id());
+      // A token can use the same name in another tenant.
+      if (has_tenants && tenancy::SplitName(request.client_id()).tenant != tenant) continue;
+      v1::DeleteSessionResponse response;
+      Outcome outcome = cluster.Call(rpc::DeleteSession, request, response);
+      if (!outcome.done() && outcome.kind() != Outcome::Kind::kNotFound) return outcome;
     }
     return {};
+  };
+  std::vector<std::future<Outcome>> shares(threads);
+  for (int i = 0; i < threads; ++i) shares[i] = std::async(std::launch::async, delete_share, i);
+  for (std::future<Outcome>& share : shares) {
+    if (Outcome outcome = share.get(); !outcome.done()) return outcome;
   }
+  return {};
+}
 
-  const auth::AccountSource& accounts_;
-  const Cluster& cluster_;
-};
+Outcome DeleteSessions(const AccountService& service, const Cluster& cluster,
+                       const v1::User& user) {
+  v1::ListSessionsRequest request;
+  request.set_user(user.name());
+  request.set_limit(kSessionsPerPage);
+  const auto deadline = std::chrono::steady_clock::now() + kSessionDeletionTimeout;
+  Outcome outcome;
+  while (std::chrono::steady_clock::now() < deadline) {
+    v1::ListSessionsResponse page;
+    outcome = cluster.Call(rpc::ListSessions, request, page);
+    if (outcome.done() && !page.missing().empty()) {
+      outcome = {Outcome::Kind::kUnavailable, page.missing(0).reason()};
+    }
+    if (outcome.done()) outcome = DeletePage(service, cluster, page, user.tenant(), deadline);
+    if (!outcome.done()) {
+      std::this_thread::sleep_for(kSessionDeletionPause);
+      continue;
+    }
+    if (page.next().empty()) return {};
+    request.set_cursor(page.next());
+  }
+  return outcome.done() ? ReportTooManySessions() : outcome;
+}
 
 }  // namespace
 
 Outcome DeleteUser(const AccountService& service, const Cluster& cluster,
                    const v1::AccountName& request, v1::AccountRevision& response) {
-  return UserDeletion(service.source(), cluster).Run(request, response);
+  v1::User user;
+  if (Outcome outcome = cluster.Call(rpc::GetUser, request, user); !outcome.done()) return outcome;
+  v1::ChangeUserRequest lock;
+  lock.set_name(request.name());
+  if (user.restricted() || user.disabled() || !user.client_id().empty() || !user.tenant().empty()) {
+    lock.set_disabled(true);
+  } else if (user.has_password()) {
+    // Disabling it would leave a ban behind (accounts/deletion.h).
+    lock.set_password(MakeUnknownPassword());
+  } else {
+    return ChangeAccounts(cluster, rpc::DeleteUser, request,
+                          response);  // It neither admits nor restricts anybody.
+  }
+  if (Outcome outcome = cluster.Call(rpc::UpdateUser, lock, response); !outcome.done()) {
+    if (outcome.kind() != Outcome::Kind::kTimeout) return outcome;
+    return {outcome.kind(), "the user is not deleted yet; repeat the deletion. Locking it out: " +
+                                outcome.sentence()};
+  }
+  if (const Outcome outcome = DeleteSessions(service, cluster, user); !outcome.done()) {
+    return {Outcome::Kind::kTimeout,
+            "the user is locked out, but not deleted, because it may still have sessions; repeat "
+            "the deletion. Cause: " +
+                outcome.sentence()};
+  }
+  return ChangeAccounts(cluster, rpc::DeleteUser, request, response);
 }
 
 }  // namespace tern::admin

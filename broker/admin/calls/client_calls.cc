@@ -66,34 +66,6 @@ std::uint32_t Seconds(std::uint64_t ms) {
   return static_cast<std::uint32_t>(ms / 1000);
 }
 
-void Show(const NodeCalls& node, const ClientFacts& facts, v1::Client& client) {
-  using google::protobuf::util::TimeUtil;
-  client.set_client_id(facts.client_id);
-  client.set_user_name(facts.user_name);
-  client.set_address(facts.peer);
-  client.set_listener(facts.listener);
-  client.set_protocol(std::string(mqtt::Name(facts.version)));
-  client.set_tls(std::string(facts.tls));
-  const auto since =
-      std::chrono::system_clock::now() - std::chrono::milliseconds(facts.connected_ms);
-  *client.mutable_connected_at() = TimeUtil::SecondsToTimestamp(
-      std::chrono::duration_cast<std::chrono::seconds>(since.time_since_epoch()).count());
-  client.set_idle_s(Seconds(facts.idle_ms));
-  client.set_keep_alive_s(facts.keep_alive_s);
-  client.set_session_expiry_s(facts.session_expiry_s);
-  client.set_durable(facts.durable);
-  client.set_subscriptions(facts.subscriptions);
-  client.set_queued(facts.queued);
-  client.set_dropped(facts.dropped);
-  client.set_dropped_slow(facts.dropped_slow);
-  client.set_inflight(facts.inflight);
-  client.set_messages_received(facts.received.messages);
-  client.set_payload_bytes_received(facts.received.payload_bytes);
-  client.set_messages_sent(facts.sent.messages);
-  client.set_payload_bytes_sent(facts.sent.payload_bytes);
-  client.set_node(node.name());
-}
-
 Outcome ListOwnClients(NodeCalls& node, const v1::ListClientsRequest& request,
                        v1::ListClientsResponse& answer) {
   std::uint32_t reactor = 0;
@@ -115,7 +87,7 @@ Outcome ListOwnClients(NodeCalls& node, const v1::ListClientsRequest& request,
     if (slice->done) ++reactor;
   }
   if (!Complete(node, clients)) return TooSlow();
-  for (const ClientFacts& facts : clients) Show(node, facts, *answer.add_clients());
+  for (const ClientFacts& facts : clients) WriteClientRow(node, facts, *answer.add_clients());
   if (reactor < node.reactors().size()) answer.set_next(EncodeCursor(reactor, from));
   return {};
 }
@@ -148,7 +120,7 @@ Outcome GetOwnClient(NodeCalls& node, const v1::GetClientRequest& request, v1::C
   });
   if (!outcome.done()) return outcome;
   if (!Complete(node, *found)) return TooSlow();
-  Show(node, found->front(), answer);
+  WriteClientRow(node, found->front(), answer);
   return {};
 }
 
@@ -200,7 +172,31 @@ Outcome GetClient(const Cluster& cluster, const v1::GetClientRequest& request, v
 }  // namespace
 
 void WriteClientRow(const NodeCalls& node, const ClientFacts& facts, v1::Client& client) {
-  Show(node, facts, client);
+  using google::protobuf::util::TimeUtil;
+  client.set_client_id(facts.client_id);
+  client.set_user_name(facts.user_name);
+  client.set_address(facts.peer);
+  client.set_listener(facts.listener);
+  client.set_protocol(std::string(mqtt::Name(facts.version)));
+  client.set_tls(std::string(facts.tls));
+  const auto since =
+      std::chrono::system_clock::now() - std::chrono::milliseconds(facts.connected_ms);
+  *client.mutable_connected_at() = TimeUtil::SecondsToTimestamp(
+      std::chrono::duration_cast<std::chrono::seconds>(since.time_since_epoch()).count());
+  client.set_idle_s(Seconds(facts.idle_ms));
+  client.set_keep_alive_s(facts.keep_alive_s);
+  client.set_session_expiry_s(facts.session_expiry_s);
+  client.set_durable(facts.durable);
+  client.set_subscriptions(facts.subscriptions);
+  client.set_queued(facts.queued);
+  client.set_dropped(facts.dropped);
+  client.set_dropped_slow(facts.dropped_slow);
+  client.set_inflight(facts.inflight);
+  client.set_messages_received(facts.received.messages);
+  client.set_payload_bytes_received(facts.received.payload_bytes);
+  client.set_messages_sent(facts.sent.messages);
+  client.set_payload_bytes_sent(facts.sent.payload_bytes);
+  client.set_node(node.name());
 }
 
 Outcome KickClient(NodeCalls& node, const std::string& client_id) {

@@ -280,7 +280,8 @@ Outcome ImportOwnSessions(NodeCalls& node, const v1::ImportSessionsRequest& requ
   return {};
 }
 
-Outcome ImportRetained(NodeCalls& node, const v1::ImportRetainedRequest& request) {
+Outcome ImportRetained(NodeCalls& node, const v1::ImportRetainedRequest& request,
+                       v1::ImportRetainedResponse& /*response*/) {
   for (const v1::StoredMessage& message : request.messages()) {
     if (const std::string problem = ProblemOf(message); !problem.empty()) return Problem(problem);
     if (Outcome writable = node.CheckWritable(message.topic()); !writable.done()) return writable;
@@ -396,13 +397,10 @@ Outcome GroupByLeader(const Cluster& cluster, const std::vector<std::string>& cl
 }
 
 void AddImportCalls(NodeCalls& node, Cluster& cluster) {
-  const auto import_retained = [&node](const auto& request, auto&) {
-    return ImportRetained(node, request);
-  };
   const std::size_t bytes_max = LongestImport(node.settings());
   cluster.Add(rpc::ImportSessions, node.Bind(ImportOwnSessions), ImportSessionsAnywhere)
       .body_bytes_max = bytes_max;
-  cluster.Add(rpc::ImportRetained, import_retained).body_bytes_max = bytes_max;
+  cluster.Add(rpc::ImportRetained, node.Bind(ImportRetained)).body_bytes_max = bytes_max;
 }
 
 }  // namespace tern::admin

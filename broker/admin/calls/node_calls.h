@@ -77,7 +77,6 @@ class NodeCalls {
   [[nodiscard]] std::uint32_t max_packet_size() const {
     return reactors_.front()->settings().max_packet_size;
   }
-  [[nodiscard]] bool disk_full() const { return disk_.any_full(); }
   [[nodiscard]] const admission::DiskGauge& disk() const { return disk_; }
   [[nodiscard]] std::shared_ptr<const auth::Accounts> GetAccounts() const {
     return accounts_.Get();

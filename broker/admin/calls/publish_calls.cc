@@ -175,9 +175,7 @@ Outcome Publish(NodeCalls& node, const v1::PublishRequest& request, v1::PublishR
 }  // namespace
 
 void AddPublishCalls(NodeCalls& node, Cluster& cluster) {
-  cluster.Add(rpc::Publish, [&node](const auto& request, auto& response) {
-    return Publish(node, request, response);
-  });
+  cluster.Add(rpc::Publish, node.Bind(Publish));
 }
 
 }  // namespace tern::admin

@@ -42,8 +42,9 @@ void DescribeQueuedMessage(const QueueSlice& slice, std::size_t index, v1::Queue
   row.set_group(message.group());
 }
 
-Outcome ListQueuedMessages(replica::ShardLoop& store, const v1::ListQueuedMessagesRequest& request,
+Outcome ListQueuedMessages(NodeCalls& node, const v1::ListQueuedMessagesRequest& request,
                            v1::ListQueuedMessagesResponse& response) {
+  replica::ShardLoop& store = node.store().OfClient(request.client_id());
   const auto found = Ask(store.loop(), [&view = store.view(), client_id = request.client_id()] {
     return FindQueueExtent(view, client_id);
   });
@@ -76,10 +77,7 @@ Outcome ListQueuedMessages(replica::ShardLoop& store, const v1::ListQueuedMessag
 }  // namespace
 
 void AddQueueCalls(NodeCalls& node, Cluster& cluster) {
-  const auto list = [&node](const auto& request, auto& response) {
-    return ListQueuedMessages(node.store().OfClient(request.client_id()), request, response);
-  };
-  cluster.Add(rpc::ListQueuedMessages, list, OnShardLeader());
+  cluster.Add(rpc::ListQueuedMessages, node.Bind(ListQueuedMessages), OnShardLeader());
 }
 
 }  // namespace tern::admin

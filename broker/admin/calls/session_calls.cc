@@ -21,28 +21,6 @@ namespace {
 namespace v1 = ternmq::admin::v1;
 using Kind = Outcome::Kind;
 
-void Show(const replica::StoreView& leader, std::uint32_t shard,
-          const replica::SessionRecord& record, v1::Session& session) {
-  session.set_client_id(record.client_id);
-  session.set_user_name(record.user_name);
-  session.set_connected(record.connected());
-  session.set_shard(shard);
-  session.set_session_expiry_s(record.expiry_s);
-  if (record.expires_at_ms != replica::kNeverMs) {
-    const std::int64_t ends_ms = leader.OfShard(shard).LoopTime(record.expires_at_ms);
-    const std::int64_t left_ms = std::max<std::int64_t>(ends_ms - leader.now_ms(), 0);
-    session.set_expires_in_s(static_cast<std::uint32_t>((left_ms + 999) / 1000));
-  }
-  session.set_subscriptions(static_cast<std::uint32_t>(record.subscriptions.size()));
-  session.set_queued_bytes(record.queue.waiting_bytes());
-  session.set_queued(static_cast<std::uint32_t>(record.queue.messages().size()));
-  session.set_dropped(record.queue.dropped());
-  if (record.will != nullptr) {
-    session.set_will_topic(std::string(record.will->message->view().topic));
-    session.set_will_delay_s(record.will->delay_s);
-  }
-}
-
 Outcome ListOwnSessions(NodeCalls& node, const v1::ListSessionsRequest& request,
                         v1::ListSessionsResponse& answer) {
   std::optional<RecordPlace> place = ParseRecordPlace(request.cursor());
@@ -57,7 +35,7 @@ Outcome ListOwnSessions(NodeCalls& node, const v1::ListSessionsRequest& request,
     auto slice = Ask(home.loop(), [&leader, from = *place, wanted, tenant = request.tenant()] {
       return ReadRecords<v1::Session>(leader, from, tenant, wanted, [&](const auto& record) {
         std::optional<v1::Session> session;
-        if (record.durable) Show(leader, from.shard, record, session.emplace());
+        if (record.durable) WriteSessionRow(leader, record, session.emplace());
         return session;
       });
     });
@@ -75,7 +53,7 @@ Outcome Get(NodeCalls& node, const std::string& client_id, v1::Session& answer) 
   const auto session = Ask(home.loop(), [&leader = home.view(), client_id] {
     std::optional<v1::Session> found;
     if (const replica::SessionRecord* record = leader.FindSession(client_id)) {
-      Show(leader, replica::ShardOf(client_id, leader.shards()), *record, found.emplace());
+      WriteSessionRow(leader, *record, found.emplace());
     }
     return found;
   });
@@ -135,7 +113,25 @@ Outcome DeleteSessionAnywhere(const Cluster& cluster, const v1::DeleteSessionReq
 
 void WriteSessionRow(const replica::StoreView& leaders, const replica::SessionRecord& record,
                      v1::Session& session) {
-  Show(leaders, replica::ShardOf(record.client_id, leaders.shards()), record, session);
+  const std::uint32_t shard = replica::ShardOf(record.client_id, leaders.shards());
+  session.set_client_id(record.client_id);
+  session.set_user_name(record.user_name);
+  session.set_connected(record.connected());
+  session.set_shard(shard);
+  session.set_session_expiry_s(record.expiry_s);
+  if (record.expires_at_ms != replica::kNeverMs) {
+    const std::int64_t ends_ms = leaders.OfShard(shard).LoopTime(record.expires_at_ms);
+    const std::int64_t left_ms = std::max<std::int64_t>(ends_ms - leaders.now_ms(), 0);
+    session.set_expires_in_s(static_cast<std::uint32_t>((left_ms + 999) / 1000));
+  }
+  session.set_subscriptions(static_cast<std::uint32_t>(record.subscriptions.size()));
+  session.set_queued_bytes(record.queue.waiting_bytes());
+  session.set_queued(static_cast<std::uint32_t>(record.queue.messages().size()));
+  session.set_dropped(record.queue.dropped());
+  if (record.will != nullptr) {
+    session.set_will_topic(std::string(record.will->message->view().topic));
+    session.set_will_delay_s(record.will->delay_s);
+  }
 }
 
 Outcome DeleteSession(NodeCalls& node, const std::string& client_id) {

@@ -198,7 +198,8 @@ Outcome ImportAsWills(NodeCalls& node, const Rows& rows) {
   return wills.empty() ? Outcome() : ImportSome(node, std::move(clients), std::move(wills));
 }
 
-Outcome Import(NodeCalls& node, const v1::ImportWillsRequest& request) {
+Outcome ImportOwnWills(NodeCalls& node, const v1::ImportWillsRequest& request,
+                       v1::ImportWillsResponse& /*response*/) {
   if (Outcome ended = ImportAsWills(node, request.connections()); !ended.done()) return ended;
   return ImportAsWills(node, request.wills());
 }
@@ -238,9 +239,8 @@ Outcome ImportWills(const Cluster& cluster, const v1::ImportWillsRequest& reques
 }  // namespace
 
 void AddWillCalls(NodeCalls& node, Cluster& cluster) {
-  const auto import_own = [&node](const auto& request, auto&) { return Import(node, request); };
   cluster.Add(rpc::ExportWills, node.Bind(ExportOwnWills), ExportWills);
-  cluster.Add(rpc::ImportWills, import_own, ImportWills);
+  cluster.Add(rpc::ImportWills, node.Bind(ImportOwnWills), ImportWills);
 }
 
 }  // namespace tern::admin

@@ -62,7 +62,7 @@ std::string FindLimitRefusal(NodeCalls& node, const v1::ExplainMessageRequest& q
   if (query.retain() && !node.settings().retain_available) return "mqtt.retain_available is off";
   const bool needs_storage = query.retain() ? query.payload_bytes() != 0 : query.qos() != 0;
   // A named publisher is judged on its own node.
-  if (needs_storage && query.qos() > 0 && query.from().empty() && node.disk_full()) {
+  if (needs_storage && query.qos() > 0 && query.from().empty() && node.disk().any_full()) {
     const std::string owner = node.disk().full() ? "node " + node.name() : "another node";
     return "the disk of " + owner + " is full, so only QoS 0 is accepted";
   }
@@ -83,7 +83,7 @@ LackOfRoom FindLackOfRoom(NodeCalls& node, const v1::ExplainMessageRequest& quer
   tenancy::FullTenants full;
   node.store().shared().ledger.Refresh(full);
   const bool is_deletion = query.retain() && query.payload_bytes() == 0;
-  return {node.disk_full(),
+  return {node.disk().any_full(),
           is_deletion ? full.IsOverdrawn(query.topic()) : full.Contains(query.topic())};
 }
 

@@ -89,81 +89,79 @@ void DescribeBridgeRules(const config::Bridge& definition, v1::Bridge& report) {
   }
 }
 
-class BridgeCalls {
- public:
-  BridgeCalls(NodeCalls& node, const bridge::Bridges& bridges) : node_(node), bridges_(bridges) {}
+std::optional<std::vector<BridgeQueueState>> ReadAllBridgeQueues(NodeCalls& node) {
+  const auto parts = AskPerLoop(node.store(), &ReadBridgeQueues);
+  if (!parts) return std::nullopt;
+  std::vector<BridgeQueueState> queues;
+  for (const auto& part : *parts) queues.insert(queues.end(), part.begin(), part.end());
+  return queues;
+}
 
-  Outcome List(v1::ListBridgesResponse& response) const {
-    const auto queues = ReadQueues();
-    if (!queues) return TooSlow();
-    std::map<std::string, v1::Bridge> reports;
-    for (const BridgeQueueState& state : *queues) {
-      v1::Bridge& report = reports[state.name];
-      report.set_name(state.name);
-      report.set_state("unconfigured");
-      *report.mutable_queue() = state.queue;
-      report.mutable_outgoing();
-      report.mutable_incoming();
-    }
-    for (const bridge::Bridges::Entry& entry : bridges_.List()) {
-      DescribeBridge(node_.name(), entry, reports[entry.definition.name]);
-    }
-    for (auto& [name, report] : reports) response.add_bridges()->Swap(&report);
-    return {};
+std::optional<config::Bridge> FindBridgeDefinition(const bridge::Bridges& bridges,
+                                                   const std::string& name) {
+  for (const bridge::Bridges::Entry& entry : bridges.List()) {
+    if (entry.definition.name == name) return entry.definition;
   }
+  return std::nullopt;
+}
 
-  Outcome Get(const v1::GetBridgeRequest& request, v1::GetBridgeResponse& response) const {
-    const std::string& name = request.name();
-    v1::ListBridgesResponse all;
-    if (Outcome listed = List(all); !listed.done()) return listed;
-    for (const v1::Bridge& report : all.bridges()) {
-      if (report.name() == name) *response.mutable_bridge() = report;
-    }
-    if (!response.has_bridge()) return ReportUnknownBridge(name);
-    v1::Bridge& report = *response.mutable_bridge();
-    if (const auto definition = FindDefinition(name)) DescribeBridgeRules(*definition, report);
-    if (!report.has_queue()) return {};
-    std::optional<FirstBridgeMessage> first;
-    const std::string client_id = GetBridgeSessionId(name);
-    Outcome read = ReadFirstMessage(node_.store().OfClient(client_id), client_id, first);
-    if (first) *report.mutable_first_message() = first->message;
-    return read.kind() == Outcome::Kind::kNotFound ? Outcome() : read;
+Outcome ListOwnBridges(NodeCalls& node, const bridge::Bridges& bridges,
+                       const v1::ListBridgesRequest& /*request*/,
+                       v1::ListBridgesResponse& response) {
+  const auto queues = ReadAllBridgeQueues(node);
+  if (!queues) return TooSlow();
+  std::map<std::string, v1::Bridge> reports;
+  for (const BridgeQueueState& state : *queues) {
+    v1::Bridge& report = reports[state.name];
+    report.set_name(state.name);
+    report.set_state("unconfigured");
+    *report.mutable_queue() = state.queue;
+    report.mutable_outgoing();
+    report.mutable_incoming();
   }
-
-  Outcome Delete(const v1::DeleteBridgeRequest& request, v1::DeleteBridgeResponse& response) const {
-    const std::string& name = request.name();
-    if (FindDefinition(name)) return ReportConfiguredBridge(name, node_.name());
-    const auto queues = ReadQueues();
-    if (!queues) return TooSlow();
-    const auto state = std::ranges::find(*queues, name, &BridgeQueueState::name);
-    if (state == queues->end()) return ReportUnknownBridge(name);
-    if (state->claimed) {
-      return {Outcome::Kind::kConflict,
-              "cannot delete bridge " + name + ": a node still runs it; retry once it has stopped"};
-    }
-    response.set_messages(state->queue.messages());
-    return DeleteSession(node_, GetBridgeSessionId(name));
+  for (const bridge::Bridges::Entry& entry : bridges.List()) {
+    DescribeBridge(node.name(), entry, reports[entry.definition.name]);
   }
+  for (auto& [name, report] : reports) response.add_bridges()->Swap(&report);
+  return {};
+}
 
- private:
-  [[nodiscard]] std::optional<std::vector<BridgeQueueState>> ReadQueues() const {
-    const auto parts = AskPerLoop(node_.store(), &ReadBridgeQueues);
-    if (!parts) return std::nullopt;
-    std::vector<BridgeQueueState> queues;
-    for (const auto& part : *parts) queues.insert(queues.end(), part.begin(), part.end());
-    return queues;
+Outcome GetOwnBridge(NodeCalls& node, const bridge::Bridges& bridges,
+                     const v1::GetBridgeRequest& request, v1::GetBridgeResponse& response) {
+  const std::string& name = request.name();
+  v1::ListBridgesResponse all;
+  if (Outcome listed = ListOwnBridges(node, bridges, {}, all); !listed.done()) return listed;
+  for (const v1::Bridge& report : all.bridges()) {
+    if (report.name() == name) *response.mutable_bridge() = report;
   }
+  if (!response.has_bridge()) return ReportUnknownBridge(name);
+  v1::Bridge& report = *response.mutable_bridge();
+  if (const auto definition = FindBridgeDefinition(bridges, name))
+    DescribeBridgeRules(*definition, report);
+  if (!report.has_queue()) return {};
+  std::optional<FirstBridgeMessage> first;
+  const std::string client_id = GetBridgeSessionId(name);
+  Outcome read = ReadFirstMessage(node.store().OfClient(client_id), client_id, first);
+  if (first) *report.mutable_first_message() = first->message;
+  return read.kind() == Outcome::Kind::kNotFound ? Outcome() : read;
+}
 
-  [[nodiscard]] std::optional<config::Bridge> FindDefinition(const std::string& name) const {
-    for (const bridge::Bridges::Entry& entry : bridges_.List()) {
-      if (entry.definition.name == name) return entry.definition;
-    }
-    return std::nullopt;
+Outcome DeleteOwnBridge(NodeCalls& node, const bridge::Bridges& bridges,
+                        const v1::DeleteBridgeRequest& request,
+                        v1::DeleteBridgeResponse& response) {
+  const std::string& name = request.name();
+  if (FindBridgeDefinition(bridges, name)) return ReportConfiguredBridge(name, node.name());
+  const auto queues = ReadAllBridgeQueues(node);
+  if (!queues) return TooSlow();
+  const auto state = std::ranges::find(*queues, name, &BridgeQueueState::name);
+  if (state == queues->end()) return ReportUnknownBridge(name);
+  if (state->claimed) {
+    return {Outcome::Kind::kConflict,
+            "cannot delete bridge " + name + ": a node still runs it; retry once it has stopped"};
   }
-
-  NodeCalls& node_;
-  const bridge::Bridges& bridges_;
-};
+  response.set_messages(state->queue.messages());
+  return DeleteSession(node, GetBridgeSessionId(name));
+}
 
 void MergeBridgeLists(const Replies<v1::ListBridgesRequest, v1::ListBridgesResponse>& replies,
                       v1::ListBridgesResponse& response) {
@@ -222,17 +220,18 @@ std::vector<v1::Bridge> DescribeBridges(const std::string& node, const bridge::B
 }
 
 void AddBridgeCalls(NodeCalls& node, const bridge::Bridges& bridges, Cluster& cluster) {
-  const BridgeCalls own(node, bridges);
-  const auto list = [own](const auto&, auto& response) { return own.List(response); };
+  const auto bind = [&](auto handler) {
+    return std::bind_front(node.Bind(handler), std::cref(bridges));
+  };
   const auto get_session = [](const auto& request) { return GetBridgeSessionId(request.name()); };
   const auto skip = [&node, get_session](const auto& request, auto& response) {
     return SkipBridgeMessage(node.store().OfClient(get_session(request)), request.name(),
                              *response.mutable_skipped());
   };
-  cluster.Add(rpc::ListBridges, list, OnAllNodes(MergeBridgeLists));
-  cluster.Add(rpc::GetBridge, std::bind_front(&BridgeCalls::Get, own), GetClusterBridge);
+  cluster.Add(rpc::ListBridges, bind(ListOwnBridges), OnAllNodes(MergeBridgeLists));
+  cluster.Add(rpc::GetBridge, bind(GetOwnBridge), GetClusterBridge);
   cluster.Add(rpc::SkipBridgeMessage, skip, OnShardLeader(get_session));
-  cluster.Add(rpc::DeleteBridge, std::bind_front(&BridgeCalls::Delete, own), DeleteClusterBridge);
+  cluster.Add(rpc::DeleteBridge, bind(DeleteOwnBridge), DeleteClusterBridge);
 }
 
 }  // namespace tern::admin

@@ -19,6 +19,14 @@ constexpr std::array<std::string_view, 7> kSinkStates = {
     "blocked", "stopped", "retrying", "unknown", "starting", "running", "paused"};
 constexpr double kPausedBacklogSeconds = 60;
 
+// Null if the node's configuration lacks the sink.
+const v1::SinkInfo* FindReportedSink(const v1::SinkReport& report, const std::string& name) {
+  for (const v1::SinkInfo& sink : report.sinks()) {
+    if (sink.name() == name) return &sink;
+  }
+  return nullptr;
+}
+
 v1::SinkPartition ShowSinkPartition(const SinkReports& reports, const std::string& name,
                                     std::uint32_t partition, std::uint32_t shard) {
   v1::SinkPartition row;
@@ -73,13 +81,6 @@ void SummarizeSinkPartitions(v1::SinkInfo& info) {
 }
 
 }  // namespace
-
-const v1::SinkInfo* FindReportedSink(const v1::SinkReport& report, const std::string& name) {
-  for (const v1::SinkInfo& sink : report.sinks()) {
-    if (sink.name() == name) return &sink;
-  }
-  return nullptr;
-}
 
 v1::SinkInfo ShowSink(const StreamStatus& status, const SinkReports& reports,
                       const streams::Queue& sink) {

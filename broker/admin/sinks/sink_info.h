@@ -13,10 +13,6 @@ namespace tern::admin {
 // By node.
 using SinkReports = std::map<std::string, ternmq::admin::v1::SinkReport>;
 
-// Null if the node's configuration lacks the sink.
-[[nodiscard]] const ternmq::admin::v1::SinkInfo* FindReportedSink(
-    const ternmq::admin::v1::SinkReport& report, const std::string& name);
-
 [[nodiscard]] ternmq::admin::v1::SinkInfo ShowSink(const StreamStatus& status,
                                                    const SinkReports& reports,
                                                    const streams::Queue& sink);

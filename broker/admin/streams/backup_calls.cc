@@ -316,7 +316,7 @@ Outcome ImportRecords(const RemotePartition& partition, const v1::ImportRecordsR
     previous_us = record.time_us();
   }
   if (request.records().empty()) return {};
-  if (partition.node.disk_full()) return {Kind::kUnavailable, "the disk is full"};
+  if (partition.node.disk().any_full()) return {Kind::kUnavailable, "the disk is full"};
   return RecordImport(partition, request, response).Run() ? Outcome() : PartitionUnavailable();
 }
 

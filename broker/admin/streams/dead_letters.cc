@@ -165,7 +165,8 @@ Outcome HandleDeadLetters(NodeCalls& node, const std::shared_ptr<const streams::
 Outcome RetryDeadLetters(NodeCalls& node, const std::shared_ptr<const streams::Catalog>& catalog,
                          const streams::Queue& queue, const v1::DeadLetterSelection& selection,
                          v1::RetryQueueResponse& response) {
-  if (node.disk_full()) return {Outcome::Kind::kUnavailable, "cannot retry: the disk is full"};
+  if (node.disk().any_full())
+    return {Outcome::Kind::kUnavailable, "cannot retry: the disk is full"};
   return HandleDeadLetters(node, catalog, queue, selection, /*deletes=*/false, response);
 }
 

@@ -122,41 +122,7 @@ const Status* FindStatusOrEmpty(const std::map<streams::PartitionKey, Status>& a
   return found == all.end() ? &kEmpty : &found->second;
 }
 
-}  // namespace
-
-void StreamStatus::Add(std::uint32_t shard, const streams::Reply& reply) {
-  shards.insert(shard);
-  for (const streams::PartitionStatus& part : reply.partitions) partitions[part.key] = part;
-  for (const streams::QueueStatus& part : reply.queues) queues[part.key] = part;
-}
-
-void StreamStatus::Merge(const StreamStatus& part) {
-  if (part.now_us >= now_us) {
-    catalog = part.catalog;
-    now_us = part.now_us;
-  }
-  shards.insert(part.shards.begin(), part.shards.end());
-  partitions.insert(part.partitions.begin(), part.partitions.end());
-  queues.insert(part.queues.begin(), part.queues.end());
-}
-
-const streams::PartitionStatus* StreamStatus::Find(const streams::Stream& stream,
-                                                   std::uint32_t partition) const {
-  if (!shards.contains(stream.ShardOf(partition, catalog->shards()))) return nullptr;
-  return FindStatusOrEmpty(partitions, {stream.id, partition});
-}
-
-const streams::QueueStatus* StreamStatus::Find(const streams::Queue& queue,
-                                               std::uint32_t partition) const {
-  if (Find(*catalog->FindStream(queue.stream), partition) == nullptr) return nullptr;
-  return FindStatusOrEmpty(queues, {queue.id, partition});
-}
-
-double StreamStatus::GetLagSeconds(const streams::QueueStatus& queue) const {
-  if (queue.oldest_time_us == 0 || queue.oldest_time_us > now_us) return 0;
-  return static_cast<double>(now_us - queue.oldest_time_us) / 1e6;
-}
-
+// With all defaults, in the form that creates it again.
 v1::StreamDefinition ShowDefinition(const streams::Stream& stream) {
   v1::StreamDefinition shown;
   shown.set_name(stream.name);
@@ -193,6 +159,41 @@ v1::QueueDefinition ShowDefinition(const streams::Catalog& catalog, const stream
     shown.set_start(queue.starts_at_latest ? "latest" : "earliest");
   }
   return shown;
+}
+
+}  // namespace
+
+void StreamStatus::Add(std::uint32_t shard, const streams::Reply& reply) {
+  shards.insert(shard);
+  for (const streams::PartitionStatus& part : reply.partitions) partitions[part.key] = part;
+  for (const streams::QueueStatus& part : reply.queues) queues[part.key] = part;
+}
+
+void StreamStatus::Merge(const StreamStatus& part) {
+  if (part.now_us >= now_us) {
+    catalog = part.catalog;
+    now_us = part.now_us;
+  }
+  shards.insert(part.shards.begin(), part.shards.end());
+  partitions.insert(part.partitions.begin(), part.partitions.end());
+  queues.insert(part.queues.begin(), part.queues.end());
+}
+
+const streams::PartitionStatus* StreamStatus::Find(const streams::Stream& stream,
+                                                   std::uint32_t partition) const {
+  if (!shards.contains(stream.ShardOf(partition, catalog->shards()))) return nullptr;
+  return FindStatusOrEmpty(partitions, {stream.id, partition});
+}
+
+const streams::QueueStatus* StreamStatus::Find(const streams::Queue& queue,
+                                               std::uint32_t partition) const {
+  if (Find(*catalog->FindStream(queue.stream), partition) == nullptr) return nullptr;
+  return FindStatusOrEmpty(queues, {queue.id, partition});
+}
+
+double StreamStatus::GetLagSeconds(const streams::QueueStatus& queue) const {
+  if (queue.oldest_time_us == 0 || queue.oldest_time_us > now_us) return 0;
+  return static_cast<double>(now_us - queue.oldest_time_us) / 1e6;
 }
 
 v1::StreamInfo ShowStream(const StreamStatus& status, const streams::Stream& stream) {

@@ -36,11 +36,6 @@ struct StreamStatus {
   return consumer.is_sink ? "sink" : "queue";
 }
 
-// With all defaults, in the form that creates it again.
-[[nodiscard]] ternmq::admin::v1::StreamDefinition ShowDefinition(const streams::Stream& stream);
-[[nodiscard]] ternmq::admin::v1::QueueDefinition ShowDefinition(const streams::Catalog& catalog,
-                                                                const streams::Queue& queue);
-
 [[nodiscard]] ternmq::admin::v1::StreamInfo ShowStream(const StreamStatus& status,
                                                        const streams::Stream& stream);
 [[nodiscard]] ternmq::admin::v1::QueueInfo ShowQueue(const StreamStatus& status,

@@ -17,11 +17,8 @@
 #include "ternmq/admin/v1/tenants.pb.h"
 
 namespace tern::admin {
-namespace {
 
 namespace v1 = ternmq::admin::v1;
-
-}  // namespace
 
 TenantService::TenantService(NodeCalls& node, Cluster& cluster, AccountService& accounts,
                              DefinitionService& definitions, const config::Settings& settings)
