@@ -10,7 +10,6 @@
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/stored_message.h"
 #include "broker/admin/nodes/routes.h"
-#include "broker/mqtt/topic.h"
 #include "ternmq/admin/v1/feed.pb.h"
 
 namespace tern::admin {
@@ -35,13 +34,7 @@ Outcome CheckFeedRequest(const NodeCalls& node, const v1::ReadFeedRequest& reque
   if (request.max_payload_bytes() > kFeedPayloadBytesMax) {
     return {Outcome::Kind::kInvalid, "max_payload_bytes: expected up to 65536"};
   }
-  if (request.filter().empty()) return {};
-  const char* rule = mqtt::TopicFilterRule(request.filter());
-  if (rule == nullptr && mqtt::IsShared(node.SplitTopic(request.filter()).local)) {
-    rule = "must not be a shared subscription filter";
-  }
-  if (rule == nullptr) return {};
-  return {Outcome::Kind::kInvalid, std::string("filter: ") + rule};
+  return node.CheckObservedFilter(request.filter());
 }
 
 void DescribeFeedMessage(const session::TappedMessage& message, v1::FeedMessage& report) {

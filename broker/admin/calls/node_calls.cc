@@ -4,6 +4,7 @@
 
 #include "broker/auth/tenant_access.h"
 #include "broker/mqtt/reserved_topics.h"
+#include "broker/mqtt/topic.h"
 
 namespace tern::admin {
 
@@ -61,6 +62,16 @@ Outcome NodeCalls::CheckWritable(std::string_view topic) const {
           "publish to TOPIC"};
 }
 
+Outcome NodeCalls::CheckObservedFilter(const std::string& filter) const {
+  if (filter.empty()) return {};
+  const char* rule = mqtt::TopicFilterRule(filter);
+  if (rule == nullptr && mqtt::IsShared(SplitTopic(filter).local)) {
+    rule = "must not be a shared subscription filter";
+  }
+  if (rule == nullptr) return {};
+  return {Outcome::Kind::kInvalid, std::string("filter: ") + rule};
+}
+
 bool NodeCalls::LacksTenant(std::string_view client_id) const {
   const auto accounts = GetAccounts();
   if (!auth::IsTenantName(accounts.get(), client_id)) return false;
@@ -82,6 +93,13 @@ std::vector<Feeds::Source> NodeCalls::ListFeedSources() {
     }
   }
   return sources;
+}
+
+std::vector<const session::Counters*> NodeCalls::ListCounters() const {
+  std::vector<const session::Counters*> all{&client_.counters()};
+  for (const auto& each : store_.all()) all.push_back(&each->counters());
+  for (const auto& sessions : reactors_) all.push_back(&sessions->counters());
+  return all;
 }
 
 void NodeCalls::Stop() {

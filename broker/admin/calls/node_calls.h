@@ -73,6 +73,8 @@ class NodeCalls {
   [[nodiscard]] Traces& traces() { return traces_; }
   [[nodiscard]] Feeds& feeds() { return feeds_; }
   [[nodiscard]] std::vector<Feeds::Source> ListFeedSources();
+  // Of every loop that handles messages.
+  [[nodiscard]] std::vector<const session::Counters*> ListCounters() const;
   [[nodiscard]] const config::Mqtt& settings() const { return settings_; }
   [[nodiscard]] std::uint32_t max_packet_size() const {
     return reactors_.front()->settings().max_packet_size;
@@ -86,6 +88,8 @@ class NodeCalls {
   [[nodiscard]] tenancy::Split<std::string_view> SplitClientId(std::string_view client_id) const;
   // Fails for a topic that is reserved, also within a tenant, or that no tenant could read.
   Outcome CheckWritable(std::string_view topic) const;
+  // For a trace or a feed: fails for a filter that is invalid or shared. It may be empty.
+  Outcome CheckObservedFilter(const std::string& filter) const;
   // Whether the ID lies under the reserved prefix, and its tenant is unknown or being deleted.
   [[nodiscard]] bool LacksTenant(std::string_view client_id) const;
 

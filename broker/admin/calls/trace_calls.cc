@@ -10,7 +10,6 @@
 #include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/page.h"
-#include "broker/mqtt/topic.h"
 #include "storage/base/fields.h"
 #include "ternmq/admin/v1/admin.pb.h"
 
@@ -88,12 +87,7 @@ Outcome StartOwnTrace(NodeCalls& node, const v1::StartTraceRequest& request, v1:
   if (request.client_id().empty() && request.filter().empty()) {
     return {Kind::kInvalid, "client_id or filter is required"};
   }
-  if (!request.filter().empty()) {
-    const char* rule = mqtt::TopicFilterRule(request.filter());
-    if (rule == nullptr && mqtt::IsShared(node.SplitTopic(request.filter()).local))
-      rule = "must not be a shared subscription filter";
-    if (rule != nullptr) return {Kind::kInvalid, std::string("filter: ") + rule};
-  }
+  if (Outcome valid = node.CheckObservedFilter(request.filter()); !valid.done()) return valid;
   const std::uint32_t duration_s =
       request.duration_s() == 0 ? kDurationUsual : request.duration_s();
   const std::uint32_t events_max = request.events_max() == 0 ? kEventsUsual : request.events_max();

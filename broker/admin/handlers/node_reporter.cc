@@ -78,25 +78,13 @@ void AddAckBuckets(const Histogram& histogram, v1::NodeReport& report) {
   }
 }
 
-void ReadSessionCounters(NodeCalls& calls, v1::NodeReport& report) {
-  std::vector<const session::Counters*> loops{&calls.client().counters()};
-  for (const auto& each : calls.store().all()) loops.push_back(&each->counters());
-  for (const auto& sessions : calls.reactors()) loops.push_back(&sessions->counters());
-  std::array<std::uint64_t, session::kDropReasons> dropped{};
-  for (const session::Counters* const counters : loops) {
+void ReadSessionCounters(const NodeCalls& calls, v1::NodeReport& report) {
+  for (const session::Counters* const counters : calls.ListCounters()) {
     AddClientShare(*counters, *report.mutable_share());
-    for (const Counter& n : counters->received) report.set_received(report.received() + n.Value());
-    for (const Counter& n : counters->sent) report.set_sent(report.sent() + n.Value());
-    for (std::size_t i = 0; i < dropped.size(); ++i) dropped[i] += counters->dropped[i].Value();
     AddAckBuckets(counters->publish_ack_direct, report);
     AddAckBuckets(counters->publish_ack_durable, report);
   }
-  for (std::size_t i = 0; i < dropped.size(); ++i) {
-    if (dropped[i] == 0) continue;
-    v1::NodeStatus::Drop& drop = *report.add_drops();
-    drop.set_reason(std::string(session::ToString(static_cast<session::DropReason>(i))));
-    drop.set_count(dropped[i]);
-  }
+  AddMessageCounts(calls, report);
 }
 
 void ReadReachedQuotas(NodeCalls& calls, NodeFacts& facts) {
@@ -216,7 +204,7 @@ v1::NodeFindings NodeReporter::FindProblems(
   const std::scoped_lock lock(counters_->mutex);
   read_services_(facts);
   v1::NodeReport counted;
-  ReadSessionCounters(sources_.calls, counted);
+  AddMessageCounts(sources_.calls, counted);
   for (const v1::NodeStatus::Drop& drop : counted.drops())
     facts.drops[drop.reason()] = drop.count();
   v1::NodeFindings findings = FindNodeProblems(facts);

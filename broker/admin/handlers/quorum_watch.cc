@@ -1,5 +1,7 @@
 #include "broker/admin/handlers/quorum_watch.h"
 
+#include <absl/strings/str_join.h>
+
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -21,12 +23,6 @@ constexpr char kQuorumAdvice[] =
     ". Start them or repair the network. They may still be serving clients, so check them first "
     "(runbooks.md#ternmqquorumlost in the manual)";
 
-std::string JoinNodeNames(const std::vector<std::string>& names) {
-  std::string text;
-  for (const std::string& name : names) text += (text.empty() ? "" : ", ") + name;
-  return text;
-}
-
 // Empty if `self` reaches a majority of `voters`, or does not know them yet.
 std::string DescribeMissingQuorum(const std::string& self, const std::vector<std::string>& voters,
                                   const std::vector<std::string>& reachable) {
@@ -41,7 +37,7 @@ std::string DescribeMissingQuorum(const std::string& self, const std::vector<std
   std::ranges::sort(missing);
   return "node " + self + " reaches " + std::to_string(reached) + " of " +
          std::to_string(voters.size()) + " voters and needs " + std::to_string(needed) +
-         "; unreachable: " + JoinNodeNames(missing);
+         "; unreachable: " + absl::StrJoin(missing, ", ");
 }
 
 }  // namespace
@@ -198,7 +194,7 @@ std::string QuorumWatch::ExplainMissingLease() const {
   if (status.lost) return status.problem;
   std::string text = "an election or this node's registration is pending";
   if (const std::vector<std::string> broken = ListBrokenLinks(); !broken.empty()) {
-    text += "; no working link to: " + JoinNodeNames(broken);
+    text += "; no working link to: " + absl::StrJoin(broken, ", ");
   }
   const std::scoped_lock lock(mutex_);
   if (!rejection_.empty()) return text + ". The last refusal: " + rejection_;

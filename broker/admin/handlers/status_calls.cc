@@ -21,28 +21,6 @@ std::uint32_t ShownGauge(std::int64_t gauge) {
   return static_cast<std::uint32_t>(std::clamp<std::int64_t>(gauge, 0, UINT32_MAX));
 }
 
-void AddMessages(const StatusSources& sources, v1::NodeStatus& status) {
-  std::uint64_t received = 0;
-  std::uint64_t sent = 0;
-  std::array<std::uint64_t, session::kDropReasons> dropped{};
-  const auto add = [&](const session::Counters& counters) {
-    for (const Counter& each : counters.received) received += each.Value();
-    for (const Counter& each : counters.sent) sent += each.Value();
-    for (std::size_t i = 0; i < dropped.size(); ++i) dropped[i] += counters.dropped[i].Value();
-  };
-  for (const auto& sessions : sources.calls.reactors()) add(sessions->counters());
-  for (const auto& each : sources.calls.store().all()) add(each->counters());
-  add(sources.calls.client().counters());
-  status.set_received(received);
-  status.set_sent(sent);
-  for (std::size_t i = 0; i < dropped.size(); ++i) {
-    if (dropped[i] == 0) continue;
-    v1::NodeStatus::Drop& drop = *status.add_drops();
-    drop.set_reason(std::string(session::ToString(static_cast<session::DropReason>(i))));
-    drop.set_count(dropped[i]);
-  }
-}
-
 void AddStore(const StatusSources& sources, v1::NodeStatus& status) {
   replica::ShardLoops& loops = sources.calls.store();
   const replica::SharedState& store = loops.shared();
@@ -76,7 +54,7 @@ void Show(const StatusSources& sources, v1::NodeStatus& status) {
   }
   status.set_connections(ShownGauge(connected));
   AddStore(sources, status);
-  AddMessages(sources, status);
+  AddMessageCounts(sources.calls, status);
 }
 
 // The nodes that are down have a row too.
