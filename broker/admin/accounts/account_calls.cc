@@ -6,6 +6,7 @@
 #include "broker/admin/accounts/account_service.h"
 #include "broker/admin/accounts/messages.h"
 #include "broker/admin/accounts/table_page.h"
+#include "broker/admin/calls/page.h"
 #include "broker/admin/nodes/in_force.h"
 #include "broker/tenancy/names.h"
 
@@ -60,18 +61,13 @@ Outcome ReadRow(const auth::SortedTable<Row>& rows, const std::string& kind,
 
 Outcome ReadStatus(const AccountService& service, const v1::GetAccountStatusRequest& request,
                    v1::AccountStatus& status) {
-  std::uint64_t wanted = 0;
   const std::string& text = request.min_revision();
   if (text.empty()) {
     if (Outcome outcome = service.CheckLease(); !outcome.done()) return outcome;
-  } else {
-    const char* const end = text.data() + text.size();
-    const auto parsed = std::from_chars(text.data(), end, wanted);
-    if (parsed.ec != std::errc() || parsed.ptr != end) {
-      return {Outcome::Kind::kInvalid, "min_revision: expected a number"};
-    }
   }
-  status.set_revision(service.AwaitEnforced(wanted));
+  const auto wanted = ParseDecimal<std::uint64_t>(text.empty() ? "0" : text);
+  if (!wanted) return {Outcome::Kind::kInvalid, "min_revision: expected a number"};
+  status.set_revision(service.AwaitEnforced(*wanted));
   const auto accounts = service.source().Get();
   status.set_users(static_cast<std::uint32_t>(accounts->users.size()));
   status.set_roles(static_cast<std::uint32_t>(accounts->roles.size()));

@@ -137,18 +137,12 @@ void ListFileEntries(const auth::AccessSet&, const FilePaths&, const FileBans& b
 template <typename Response>
 Outcome ListFile(NodeCalls& node, const FilePaths& paths, const FileBans& bans,
                  const v1::ListFileRequest& request, Response& response) {
-  std::uint32_t first = 0;
-  if (const std::string& cursor = request.cursor(); !cursor.empty()) {
-    const char* const end = cursor.data() + cursor.size();
-    const auto parsed = std::from_chars(cursor.data(), end, first);
-    if (parsed.ec != std::errc() || parsed.ptr != end) {
-      return {Outcome::Kind::kInvalid, "invalid cursor; use `next` of the previous page"};
-    }
-  }
+  const auto first = ParseDecimal<std::uint32_t>(request.cursor().empty() ? "0" : request.cursor());
+  if (!first) return {Outcome::Kind::kInvalid, "invalid cursor; use `next` of the previous page"};
   session::Sessions& sessions = *node.reactors().front();
   const auto access = Ask(sessions.reactor(), [&sessions] { return sessions.gate().access(); });
   if (!access) return TooSlow();
-  FilePage page(request, first);
+  FilePage page(request, *first);
   ListFileEntries(**access, paths, bans, page, response);
   response.set_next(page.MakeNextCursor());
   response.set_node(node.name());

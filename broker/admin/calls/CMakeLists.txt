@@ -13,7 +13,6 @@ tern_library(tern_admin_calls
     feeds.cc
     import_calls.cc
     node_calls.cc
-    node_pages.cc
     page.cc
     publish_calls.cc
     queue_calls.cc

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <algorithm>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,13 +12,6 @@
 #include "broker/admin/nodes/cluster.h"
 
 namespace tern::admin {
-
-struct ListPosition {
-  std::string part;
-  std::string cursor;  // within the part; empty at its beginning
-};
-[[nodiscard]] std::string FormatListPosition(const ListPosition& position);
-[[nodiscard]] std::optional<ListPosition> ParseListPosition(const std::string& cursor);
 
 // Halves the request's limit while the page is too large to forward.
 template <typename Request, typename Response>
@@ -38,17 +30,18 @@ Outcome CallForPage(const Cluster& cluster, const std::string& node,
 template <typename Request, typename Response>
 Outcome ListParts(const Cluster& cluster, const std::vector<std::string>& parts, const auto& read,
                   int (Response::*count_rows)() const, Request request, Response& response) {
-  std::optional<ListPosition> position = ParseListPosition(request.cursor());
-  if (!position) return RejectCursor();
-  auto part = std::ranges::lower_bound(parts, position->part);
+  std::string first_part;
+  std::vector<std::uint8_t> cursor;  // within the part; empty at its beginning
+  if (!DecodeCursor(request.cursor(), first_part, cursor)) return RejectCursor();
+  auto part = std::ranges::lower_bound(parts, first_part);
   // The node of that part has gone, and its clients with it.
-  if (part != parts.end() && *part != position->part) position->cursor.clear();
+  if (part != parts.end() && *part != first_part) cursor.clear();
   Outcome not_found;
   bool is_found = false;
   Page page(request.limit());
   for (std::uint32_t wanted = 0; part != parts.end() && (wanted = page.wanted()) != 0;) {
     request.set_limit(wanted);
-    request.set_cursor(position->cursor);
+    request.set_cursor(std::string(AsText(cursor)));
     Response rows;
     std::string node;
     Outcome outcome = read(*part, request, rows, node);
@@ -61,12 +54,13 @@ Outcome ListParts(const Cluster& cluster, const std::vector<std::string>& parts,
       if (!outcome.done()) AddMissing(node, outcome, response);
     }
     page.Took(static_cast<std::size_t>((rows.*count_rows)()));
-    position->cursor = std::exchange(*rows.mutable_next(), {});
+    cursor.assign(rows.next().begin(), rows.next().end());
+    rows.clear_next();
     response.MergeFrom(rows);
-    if (position->cursor.empty()) ++part;
+    if (cursor.empty()) ++part;
   }
   if (part == parts.end()) return is_found ? Outcome() : not_found;
-  response.set_next(FormatListPosition({*part, position->cursor}));
+  response.set_next(EncodeCursor(*part, cursor));
   return {};
 }
 

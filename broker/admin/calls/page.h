@@ -5,6 +5,7 @@
 // on.
 #pragma once
 
+#include <charconv>
 #include <chrono>
 #include <concepts>
 #include <cstdint>
@@ -49,14 +50,25 @@ class Page {
 [[nodiscard]] std::optional<std::vector<std::uint8_t>> ParseCursor(std::string_view text);
 [[nodiscard]] Outcome RejectCursor();
 
-// A cursor of unsigned numbers and strings.
+// Nothing unless all of `text` is a decimal number that fits.
+template <std::unsigned_integral Number>
+[[nodiscard]] std::optional<Number> ParseDecimal(std::string_view text) {
+  Number number = 0;
+  const char* const end = text.data() + text.size();
+  const auto parsed = std::from_chars(text.data(), end, number);
+  return parsed.ec == std::errc() && parsed.ptr == end ? std::optional(number) : std::nullopt;
+}
+
+// A cursor of unsigned numbers, strings and bytes.
 [[nodiscard]] std::string EncodeCursor(const auto&... fields) {
   FieldWriter writer;
   const auto put = [&writer]<typename Field>(const Field& field) {
     if constexpr (std::unsigned_integral<Field>) {
       writer.Put(field);
-    } else {
+    } else if constexpr (std::same_as<Field, std::string>) {
       writer.PutText(field);
+    } else {
+      writer.PutBytes(field);
     }
   };
   (put(fields), ...);
@@ -72,8 +84,11 @@ class Page {
   const auto get = [&reader]<typename Field>(Field& field) {
     if constexpr (std::unsigned_integral<Field>) {
       field = reader.Get<Field>();
-    } else {
+    } else if constexpr (std::same_as<Field, std::string>) {
       field = reader.GetText();
+    } else {
+      const std::span<const std::uint8_t> read = reader.GetBytes();
+      field.assign(read.begin(), read.end());
     }
   };
   (get(fields), ...);

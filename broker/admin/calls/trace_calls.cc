@@ -119,17 +119,9 @@ Outcome StartOwnTrace(NodeCalls& node, const v1::StartTraceRequest& request, v1:
   return {};
 }
 
-// 0: this is none.
-template <typename Number>
-Number NumberIn(const std::string& text) {
-  Number number = 0;
-  const char* const end = text.data() + text.size();
-  return std::from_chars(text.data(), end, number).ptr == end ? number : 0;
-}
-
 Outcome ReadOwnTrace(NodeCalls& node, const v1::ReadTraceRequest& request,
                      v1::ReadTraceResponse& answer) {
-  const auto number = NumberIn<std::uint64_t>(request.trace_id());
+  const auto number = ParseDecimal<std::uint64_t>(request.trace_id()).value_or(0);
   const Traces::Owner owner = GetTraceOwner(node, request.tenant());
   const auto found = Ask(node.client().loop(), [&traces = node.traces(), owner, number] {
     return traces.Find(owner, number);
@@ -138,7 +130,7 @@ Outcome ReadOwnTrace(NodeCalls& node, const v1::ReadTraceRequest& request,
   if (found->trace == nullptr) return NoTrace(request.trace_id());
   const std::uint32_t limit =
       request.limit() == 0 ? kEventsAtOnce : std::min(request.limit(), kEventsAtOnce);
-  const auto first = NumberIn<std::uint32_t>(request.cursor());
+  const auto first = ParseDecimal<std::uint32_t>(request.cursor()).value_or(0);
   std::uint32_t next = first;
   const session::TraceEvent* event = found->trace->At(next);
   for (; event != nullptr && next - first < limit; event = found->trace->At(++next)) {
@@ -152,7 +144,7 @@ Outcome ReadOwnTrace(NodeCalls& node, const v1::ReadTraceRequest& request,
 }
 
 Outcome Stop(NodeCalls& node, const Traces::Owner& owner, const std::string& trace_id) {
-  const auto number = NumberIn<std::uint64_t>(trace_id);
+  const auto number = ParseDecimal<std::uint64_t>(trace_id).value_or(0);
   const auto stopped = Ask(node.client().loop(), [&traces = node.traces(), owner, number] {
     return traces.Stop(owner, number);
   });

@@ -18,13 +18,11 @@ std::optional<SortOrder> ParseSortOrder(std::string_view text) {
 }
 
 bool ReadSearchCursor(const std::string& cursor, SearchQuery& query) {
-  const auto bytes = ParseCursor(cursor);
-  if (!bytes) return false;
-  FieldReader reader(*bytes);
-  reader.Demand(reader.Get<std::uint8_t>() == static_cast<std::uint8_t>(query.order));
-  query.after_rank = reader.Get<std::uint64_t>();
-  query.after_client_id.emplace(AsText(reader.GetBytes()));
-  return reader.Complete();
+  std::uint8_t order = 0;
+  std::vector<std::uint8_t> client_id;
+  if (!DecodeCursor(cursor, order, query.after_rank, client_id)) return false;
+  query.after_client_id.emplace(AsText(client_id));
+  return order == static_cast<std::uint8_t>(query.order);
 }
 
 }  // namespace
@@ -63,11 +61,7 @@ Outcome ParseSearchQuery(const ternmq::admin::v1::SearchClientsRequest& request,
 }
 
 std::string MakeSearchCursor(SortOrder order, const SortKey& last) {
-  FieldWriter writer;
-  writer.Put(static_cast<std::uint8_t>(order));
-  writer.Put(last.rank);
-  writer.PutBytes(AsBytes(last.client_id));
-  return CursorText(writer.Take());
+  return EncodeCursor(static_cast<std::uint8_t>(order), last.rank, AsBytes(last.client_id));
 }
 
 }  // namespace tern::admin
