@@ -76,14 +76,10 @@ class TenantRemoval {
       v1::ListRetainedResponse page;
       outcome = service_.cluster().Call(rpc::ListRetained, request, page);
       std::vector<mqtt::MessageView> deletions;
-      for (const v1::RetainedTopic& row : page.topics()) {
-        mqtt::MessageView& deletion = deletions.emplace_back();
-        deletion.topic = row.topic();
-        deletion.qos = mqtt::QoS::k1;
-        deletion.retain = true;
-      }
+      for (const v1::RetainedTopic& row : page.topics())
+        deletions.push_back(MakeDeletion(row.topic()));
       if (outcome.done()) outcome = CheckInCharge();
-      if (outcome.done() && !deletions.empty()) outcome = SetRetained(service_.node(), deletions);
+      if (outcome.done()) outcome = SetRetained(service_.node(), deletions);
       found_ += deletions.size();
       request.set_cursor(page.next());
     } while (outcome.done() && !request.cursor().empty());

@@ -48,6 +48,18 @@ auto Ask(net::Loop& loop, Read read) -> std::optional<std::invoke_result_t<Read&
   });
 }
 
+// For Await(): the answer of several operations on one loop, which the last of them sets.
+template <typename Answer>
+struct Countdown {
+  std::promise<Answer> promise;
+  std::size_t left;
+  Answer answer = {};
+
+  void FinishOne() {
+    if (--left == 0) promise.set_value(std::move(answer));
+  }
+};
+
 using ScanClock = std::chrono::steady_clock;
 
 // Runs `slice` once per turn of `loop` until it returns true. Returns false on a timeout; the slice

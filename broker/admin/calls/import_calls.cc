@@ -302,7 +302,7 @@ Outcome ImportRetained(NodeCalls& node, const v1::ImportRetainedRequest& request
     if (Outcome set = SetRetained(node, some); !set.done()) return set;
     some.clear();
   }
-  return some.empty() ? Outcome() : SetRetained(node, some);
+  return SetRetained(node, some);
 }
 
 Outcome ImportSessionsAnywhere(const Cluster& cluster, const v1::ImportSessionsRequest& request,
@@ -346,33 +346,25 @@ Outcome OutcomeOf(StoreClient::Imported imported) {
 }  // namespace
 
 std::vector<Outcome> ImportSessions(NodeCalls& node, std::vector<StoreClient::Import> imports) {
-  // On the loop of the client. All are under way at once, so that they share the log's syncs.
-  struct Batch {
-    std::promise<std::vector<Outcome>> answer;
-    std::vector<Outcome> outcomes;
-    std::size_t awaited;
-
-    void Finish(std::size_t number, Outcome outcome) {
-      outcomes[number] = std::move(outcome);
-      if (--awaited == 0) answer.set_value(std::move(outcomes));
-    }
-  };
+  using Batch = Countdown<std::vector<Outcome>>;
   const std::size_t count = imports.size();
   if (count == 0) return {};
-  auto outcomes = Await<std::vector<Outcome>>(node.client().loop(), [&client = node.client(), count,
-                                                                     imports = std::move(imports)](
-                                                                        auto answer) mutable {
+  // On the loop of the client. All are under way at once, so that they share the log's syncs.
+  auto begin = [&client = node.client(), count,
+                imports = std::move(imports)](auto promise) mutable {
     const auto batch =
-        std::make_shared<Batch>(Batch{std::move(answer), std::vector<Outcome>(count), count});
+        std::make_shared<Batch>(Batch{std::move(promise), count, std::vector<Outcome>(count)});
     for (std::size_t i = 0; i < count; ++i) {
-      const bool begun = client.ImportSession(
-          std::move(imports[i]),
-          [batch, i](StoreClient::Imported imported) { batch->Finish(i, OutcomeOf(imported)); });
-      if (!begun) {
-        batch->Finish(i, {Kind::kUnavailable, "too many session changes in progress; retry later"});
-      }
+      const auto done = [batch, i](StoreClient::Imported imported) {
+        batch->answer[i] = OutcomeOf(imported);
+        batch->FinishOne();
+      };
+      if (client.ImportSession(std::move(imports[i]), done)) continue;
+      batch->answer[i] = {Kind::kUnavailable, "too many session changes in progress; retry later"};
+      batch->FinishOne();
     }
-  });
+  };
+  auto outcomes = Await<std::vector<Outcome>>(node.client().loop(), std::move(begin));
   return outcomes ? *std::move(outcomes) : std::vector<Outcome>(count, TooSlow());
 }
 

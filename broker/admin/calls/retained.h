@@ -54,6 +54,14 @@ struct RetainedRange {
   void AdjustCursor(bool is_second, std::optional<std::string>& next) const;
 };
 
+[[nodiscard]] inline mqtt::MessageView MakeDeletion(std::string_view topic) {
+  mqtt::MessageView deletion;
+  deletion.topic = topic;
+  deletion.qos = mqtt::QoS::k1;
+  deletion.retain = true;
+  return deletion;
+}
+
 // Stores them, or, without payload, deletes what is there; with QoS 0 they are answered, too. All
 // are under way at once, so that they share the syncs of the disk: a few hundred at most.
 [[nodiscard]] Outcome SetRetained(NodeCalls& node, std::span<const mqtt::MessageView> messages);

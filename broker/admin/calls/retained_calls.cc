@@ -126,36 +126,11 @@ Outcome Get(NodeCalls& node, const std::string& topic, v1::RetainedMessage& answ
   return {};
 }
 
-// For the answers to several messages: an error if one of them is.
-class Waiting {
- public:
-  Waiting(std::promise<mqtt::Reason> promise, std::size_t count)
-      : promise_(std::move(promise)), left_(count) {}
-
-  void Take(mqtt::Reason reason) {
-    if (mqtt::IsError(reason)) reason_ = reason;
-    if (--left_ == 0) promise_.set_value(reason_);
-  }
-
- private:
-  std::promise<mqtt::Reason> promise_;
-  std::size_t left_;
-  mqtt::Reason reason_ = mqtt::Reason::kSuccess;
-};
-
 // The state of another broker's bridge, like a presence event, may be left over.
 bool IsWrittenByBroker(NodeCalls& node, const std::string& topic) {
   const bool is_statistic =
       topic.starts_with("$SYS/broker/") && !topic.starts_with("$SYS/broker/connection/");
   return is_statistic || node.IsBridgeStateTopic(topic);
-}
-
-mqtt::MessageView MakeDeletion(std::string_view topic) {
-  mqtt::MessageView deletion;
-  deletion.topic = topic;
-  deletion.qos = mqtt::QoS::k1;
-  deletion.retain = true;
-  return deletion;
 }
 
 Outcome PurgeRetained(NodeCalls& node, const v1::PurgeRetainedRequest& request,
@@ -173,7 +148,7 @@ Outcome PurgeRetained(NodeCalls& node, const v1::PurgeRetainedRequest& request,
   }
   answer.set_deleted(static_cast<std::uint32_t>(deletions.size()));
   answer.set_next(page.next());
-  return deletions.empty() ? Outcome() : SetRetained(node, deletions);
+  return SetRetained(node, deletions);
 }
 
 Outcome DeleteRetained(NodeCalls& node, const std::string& topic) {
@@ -206,21 +181,25 @@ void RetainedRange::AdjustCursor(bool is_second, std::optional<std::string>& nex
 }
 
 Outcome SetRetained(NodeCalls& node, std::span<const mqtt::MessageView> messages) {
+  if (messages.empty()) return {};
   std::vector<session::MessageRef> copies;
   for (const mqtt::MessageView& message : messages) {
     const bool large = message.payload.size() > mqtt::kInlinePayloadMax;
     copies.emplace_back(message, large ? SharedBytes::Copy(message.payload) : SharedBytes());
   }
-  const auto reason = Await<mqtt::Reason>(
-      node.client().loop(),
-      [&client = node.client(), copies = std::move(copies)](auto promise) mutable {
-        auto waiting = std::make_shared<Waiting>(std::move(promise), copies.size());
-        for (const session::MessageRef& copy : copies) {
-          const bool begun =
-              client.SetRetained(copy, [waiting](mqtt::Reason became) { waiting->Take(became); });
-          if (!begun) waiting->Take(mqtt::Reason::kServerBusy);
-        }
-      });
+  // The answer is an error if that of any message is.
+  auto begin = [&client = node.client(), copies = std::move(copies)](auto promise) {
+    const auto all = std::make_shared<Countdown<mqtt::Reason>>(
+        Countdown<mqtt::Reason>{std::move(promise), copies.size(), mqtt::Reason::kSuccess});
+    const auto done = [all](mqtt::Reason result) {
+      if (mqtt::IsError(result)) all->answer = result;
+      all->FinishOne();
+    };
+    for (const session::MessageRef& copy : copies) {
+      if (!client.SetRetained(copy, done)) done(mqtt::Reason::kServerBusy);
+    }
+  };
+  const auto reason = Await<mqtt::Reason>(node.client().loop(), std::move(begin));
   if (!reason) return TooSlow();
   if (!mqtt::IsError(*reason)) return {};
   return {Kind::kUnavailable,
