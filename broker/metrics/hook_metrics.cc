@@ -1,9 +1,6 @@
 #include "broker/metrics/hook_metrics.h"
 #include "broker/metrics/store_sampler.h"
 
-#include <string>
-#include <utility>
-
 namespace tern::metrics {
 namespace {
 

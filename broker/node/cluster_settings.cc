@@ -1,7 +1,6 @@
 #include "broker/node/cluster_settings.h"
 
 #include <algorithm>
-#include "broker/config/check.h"
 #include "broker/config/field.h"
 #include "cluster/life/admission.h"
 

@@ -6,7 +6,6 @@
 #include <iostream>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "broker/admin/handlers/dynamic_security.h"
 #include "broker/auth/access_set.h"

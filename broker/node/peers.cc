@@ -3,7 +3,6 @@
 #include <atomic>
 #include <chrono>
 #include <thread>
-#include <utility>
 
 #include <bit>
 #include "broker/admin/calls/cluster_drain.h"

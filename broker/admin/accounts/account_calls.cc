@@ -1,6 +1,5 @@
 #include "broker/admin/accounts/account_calls.h"
 
-#include <charconv>
 #include <type_traits>
 
 #include "broker/admin/accounts/account_service.h"

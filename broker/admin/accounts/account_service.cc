@@ -7,7 +7,6 @@
 #include "broker/accounts/encoding.h"
 #include "broker/admin/calls/ask.h"
 #include "broker/tenancy/names.h"
-#include "cluster/life/admission.h"
 
 namespace tern::admin {
 namespace {

@@ -1,7 +1,6 @@
 #include "broker/admin/accounts/file_calls.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <string>
 #include <string_view>

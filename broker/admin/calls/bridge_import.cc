@@ -7,7 +7,6 @@
 #include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/commit_reply.h"
 #include "broker/session/reserved_ids.h"
-#include "cluster/life/admission.h"
 
 namespace tern::admin {
 

@@ -15,7 +15,6 @@
 #include "broker/store/leader/subscriber_lists.h"
 #include "broker/streams/definitions/validation.h"
 #include "broker/streams/subscription.h"
-#include "cluster/life/admission.h"
 #include "storage/base/log.h"
 #include "ternmq/admin/v1/admin.pb.h"
 

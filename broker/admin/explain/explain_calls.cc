@@ -12,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/page.h"
 #include "broker/admin/explain/client_inspection.h"
 #include "broker/admin/explain/match_result.h"

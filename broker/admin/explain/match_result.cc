@@ -1,7 +1,6 @@
 #include "broker/admin/explain/match_result.h"
 
 #include <algorithm>
-#include <tuple>
 
 #include "broker/admin/explain/stream_match.h"
 #include "broker/admin/explain/summary.h"

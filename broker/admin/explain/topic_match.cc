@@ -12,7 +12,6 @@
 #include "broker/admin/streams/shard_rpc.h"
 #include "broker/session/client_rights.h"
 #include "broker/session/streams/stream_access.h"
-#include "broker/store/protocol/shard_map.h"
 
 namespace tern::admin {
 namespace {

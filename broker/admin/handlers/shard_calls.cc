@@ -2,7 +2,6 @@
 // are.
 #include <algorithm>
 #include <string>
-#include <vector>
 
 #include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/handlers/status_calls.h"

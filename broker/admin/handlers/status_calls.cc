@@ -1,13 +1,11 @@
 #include "broker/admin/handlers/status_calls.h"
 
 #include <algorithm>
-#include <array>
 #include <string>
 
 #include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/nodes/routes.h"
 #include "broker/config/version.h"
-#include "broker/session/observe/counters.h"
 #include "broker/store/membership/cluster_membership.h"
 #include "ternmq/admin/v1/admin.pb.h"
 

@@ -1,7 +1,6 @@
 #include "broker/admin/search/node_scan.h"
 
 #include <algorithm>
-#include <chrono>
 #include <map>
 #include <memory>
 #include <utility>

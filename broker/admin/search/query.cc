@@ -1,7 +1,5 @@
 #include "broker/admin/search/query.h"
 
-#include <algorithm>
-
 #include "broker/admin/calls/page.h"
 #include "broker/tenancy/names.h"
 #include "storage/base/fields.h"

@@ -9,7 +9,7 @@
 
 #include "broker/admin/calls/publish_request.h"
 #include "broker/admin/sinks/sink_report.h"
-#include "broker/admin/streams/stream_status.h"
+#include "broker/admin/streams/shard_rpc.h"
 #include "broker/mqtt/topic.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/session/streams/stream_subscriptions.h"

@@ -4,7 +4,6 @@
 #include <map>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "broker/admin/calls/stored_message.h"
 #include "broker/admin/streams/shard_rpc.h"

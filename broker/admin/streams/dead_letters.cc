@@ -13,7 +13,6 @@
 #include "broker/admin/streams/stream_status.h"
 #include "broker/mqtt/topic.h"
 #include "broker/streams/subscription.h"
-#include "broker/tenancy/names.h"
 
 namespace tern::admin {
 namespace {

@@ -1,6 +1,5 @@
 #include "broker/admin/streams/definition_calls.h"
 
-#include <algorithm>
 #include <map>
 
 #include "broker/admin/streams/definition_service.h"

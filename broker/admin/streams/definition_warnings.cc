@@ -9,8 +9,6 @@
 namespace tern::admin {
 namespace {
 
-namespace v1 = ternmq::admin::v1;
-
 // Returns the verb of the warning, or null if no page of the list is affected.
 template <typename Request, typename Response>
 const char* ProbeList(const Cluster& cluster, rpc::Method<Request, Response> list,

@@ -2,7 +2,6 @@
 
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "broker/admin/calls/retained.h"
 #include "broker/admin/explain/client_inspection.h"

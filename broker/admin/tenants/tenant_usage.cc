@@ -1,6 +1,5 @@
 #include "broker/admin/tenants/tenant_usage.h"
 
-#include <array>
 #include <map>
 #include <string>
 
