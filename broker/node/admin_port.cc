@@ -5,6 +5,7 @@
 #include "broker/admin/api/jwt_authenticator.h"
 #include "broker/admin/handlers/quorum_watch.h"
 #include "broker/auth/jwt_key_file.h"
+#include "broker/config/field.h"
 #include "broker/metrics/node_metrics.h"
 #include "broker/node/listeners.h"
 #include "broker/node/tls_of.h"
@@ -70,7 +71,7 @@ void AdminPort::Open() {
       settings_.http, metrics_, admin::Probes{nullptr, ready}, &api_,
       admin::PortSecurity{{tls_ ? tls_->layer() : nullptr, proxy_from_},
                           !settings_.tls.client_ca.empty()});
-  const std::string address = BindText({settings_.http.host, server_->port()});
+  const std::string address = config::FormatHostPort({settings_.http.host, server_->port()});
   if (tls_ == nullptr) {
     log::Info("admin port open", {{"http", address}});
     return;
@@ -106,8 +107,8 @@ void AdminPort::ApplyCredentials() {
 
 void AdminPort::LoadCertificates() {
   tls::Complaints complaints;
-  tls_ = std::make_unique<CertificateFiles>(BindText(settings_.http), TlsOptionsOf(settings_.tls),
-                                            complaints);
+  tls_ = std::make_unique<CertificateFiles>(config::FormatHostPort(settings_.http),
+                                            TlsOptionsOf(settings_.tls), complaints);
   if (complaints.problems.empty()) return;
   const tls::Complaint& problem = complaints.problems.front();
   throw admin::StartError("admin.tls." + problem.key + ": " + problem.sentence);
@@ -124,7 +125,8 @@ std::vector<WatchedFiles*> AdminPort::ListWatchedFiles() {
 
 void AdminPort::RegisterMetrics(admin::Metrics& metrics) const {
   server_->RegisterMetrics(metrics);
-  if (tls_ != nullptr) metrics::AddTlsMetrics(metrics, BindText(settings_.http), tls_layer());
+  if (tls_ != nullptr)
+    metrics::AddTlsMetrics(metrics, config::FormatHostPort(settings_.http), tls_layer());
 }
 
 void AdminPort::TryOpen() {

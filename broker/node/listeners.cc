@@ -7,6 +7,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "broker/config/field.h"
 #include "broker/metrics/node_metrics.h"
 #include "broker/node/tls_of.h"
 
@@ -54,18 +55,12 @@ std::string_view TypeText(config::ListenerType type) noexcept {
   return "unknown";
 }
 
-std::string BindText(const config::HostPort& bind) {
-  if (bind.is_unix()) return bind.host;
-  const bool v6 = bind.host.find(':') != std::string::npos;
-  return (v6 ? "[" + bind.host + "]" : bind.host) + ":" + std::to_string(bind.port);
-}
-
 Listeners::Listeners(const std::vector<config::Listener>& settings) : settings_(settings) {
   for (const config::Listener& listener : settings) {
     websocket_layers_.push_back(WebSocketOf(listener));
     std::unique_ptr<CertificateFiles>& files = tls_.emplace_back();
     if (!listener.has_tls()) continue;
-    const std::string bind = BindText(listener.bind);
+    const std::string bind = config::FormatHostPort(listener.bind);
     tls::Complaints complaints;
     files = std::make_unique<CertificateFiles>(bind, TlsOptionsOf(listener.tls), complaints);
     for (const tls::Complaint& problem : complaints.problems) {
@@ -83,7 +78,7 @@ std::vector<net::ListenerOptions> Listeners::Options(
   for (std::size_t i = 0; i < settings_.size(); ++i) {
     const config::Listener& listener = settings_[i];
     net::ListenerOptions& options = all.emplace_back();
-    options.bind = BindText(listener.bind);
+    options.bind = config::FormatHostPort(listener.bind);
     options.max_connections = listener.max_connections;
     options.connect_rate = listener.connect_rate;
     options.factory = factories[i];
@@ -142,7 +137,7 @@ bool Listeners::PollCrlReloads() {
 void Listeners::RegisterMetrics(admin::Metrics& metrics) const {
   for (std::size_t i = 0; i < settings_.size(); ++i) {
     if (tls_[i] != nullptr)
-      metrics::AddTlsMetrics(metrics, BindText(settings_[i].bind), tls_layer(i));
+      metrics::AddTlsMetrics(metrics, config::FormatHostPort(settings_[i].bind), tls_layer(i));
   }
 }
 

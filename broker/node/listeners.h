@@ -55,9 +55,8 @@ class Listeners {
   std::uint64_t crl_reloads_ = 0;
 };
 
-// "mqtts"; "0.0.0.0:8883", "[::1]:8883", "unix:/run/ternmq.sock".
+// "mqtts".
 [[nodiscard]] std::string_view TypeText(config::ListenerType type) noexcept;
-[[nodiscard]] std::string BindText(const config::HostPort& bind);
 [[nodiscard]] std::vector<net::Network> NetworksOf(const std::vector<std::string>& texts);
 
 }  // namespace tern::node

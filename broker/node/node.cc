@@ -23,6 +23,7 @@
 #include "broker/admission/allocator.h"
 #include "broker/admission/code_pages.h"
 #include "broker/admission/process_limits.h"
+#include "broker/config/field.h"
 #include "broker/node/admission_of.h"
 #include "broker/node/cluster_settings.h"
 #include "broker/node/hook_setup.h"
@@ -359,7 +360,7 @@ admin::StatusSources Node::GetStatusSources() {
 ExpiryWatch::Layers Node::ListTlsLayers() const {
   ExpiryWatch::Layers layers;
   const auto add = [&layers](const config::HostPort& bind, const tls::TlsLayer* layer) {
-    if (layer != nullptr) layers.emplace_back(BindText(bind), layer);
+    if (layer != nullptr) layers.emplace_back(config::FormatHostPort(bind), layer);
   };
   for (std::size_t i = 0; i < settings_.listeners.size() && !is_arbiter(); ++i) {
     add(settings_.listeners[i].bind, listeners_.tls_layer(i));
@@ -393,7 +394,7 @@ void Node::ReadServiceFacts(admin::NodeFacts& facts) const {
   for (const config::Listener& listener : settings_.listeners) {
     if (tenancy::IsValidName(listener.tenant) && !settings_.tenancy.auto_create &&
         calls_->GetAccounts()->tenants.Find(listener.tenant) == nullptr) {
-      facts.unknown_tenants[BindText(listener.bind)] = listener.tenant;
+      facts.unknown_tenants[config::FormatHostPort(listener.bind)] = listener.tenant;
     }
   }
   facts.stream_excess = definitions_->ExplainDiskExcess();
@@ -438,7 +439,8 @@ std::vector<std::string> Node::BindPorts() {
     if (is_arbiter()) break;
     const std::uint16_t port = acceptor_->Listen(options);
     ports_.push_back(port);
-    addresses.push_back(BindText({settings_.listeners[addresses.size()].bind.host, port}));
+    addresses.push_back(
+        config::FormatHostPort({settings_.listeners[addresses.size()].bind.host, port}));
   }
   RequireRoomForClients(file_budget_);
   overview_ = std::make_unique<admin::OverviewService>(
