@@ -93,6 +93,7 @@ TEST_F(RouteTableTest, TakesOnlyAdditionsFromADeposedLeader_G3) {
 }
 
 TEST_F(RouteTableTest, TheNextLeaderStopsTheSweep_G3) {
+  for (int i = 0; i < kFilters; ++i) Add(kFirst, "stale" + std::to_string(i));
   Begin(kSecond, 6);
   for (int i = 0; i < kFilters; ++i) Add(kSecond, std::to_string(i));
   table_.ReceiveEnd(kSecond, 0);
