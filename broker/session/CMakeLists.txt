@@ -33,7 +33,6 @@ tern_library(tern_session
     publish/pending_publishes.cc
     publish/publish_steps.cc
     publish/rate_limit.cc
-    publish/sparkplug.cc
     reactor/access_updates.cc
     reactor/backpressure.cc
     reactor/store_dispatcher.cc

@@ -89,7 +89,7 @@ TEST(Mount, StripsWhatItHasQualified) {
     for (const char* mount_point : {"", "site/"}) {
       const Mount mount(tenant, mount_point, buffer);
       EXPECT_EQ(mount.tenant(), tenant);
-      EXPECT_EQ(mount.StripClientId(mount.QualifyClientId("a/b")), "a/b");
+      EXPECT_EQ(mount.StripClientId(tenancy::QualifyName(tenant, "a/b")), "a/b");
       EXPECT_EQ(mount.Contains("$tenant/other/a"), mount.empty());
       for (const std::string_view topic : {"a", "/", "$events/a"}) {
         const std::string_view qualified = mount.QualifyTopic(topic);

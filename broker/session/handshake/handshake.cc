@@ -130,7 +130,7 @@ std::optional<Refusal> Handshake::MountTopics(std::string_view tenant) {
   }
   client_.mount = Mount(tenant, client_.listener().mount_point, client_.sessions.buffers().topic);
   if (client_.mount.empty()) return std::nullopt;
-  client_.id = SharedText(client_.mount.QualifyClientId(client_.id));
+  client_.id = SharedText(tenancy::QualifyName(tenant, client_.id));
   if (const char* const why = auth::ExplainClosedTenant(accounts, tenant)) {
     return Refusal{Reason::kNotAuthorized, why};
   }

@@ -8,7 +8,6 @@
 #include "broker/mqtt/decoder.h"
 #include "broker/mqtt/reserved_topics.h"
 #include "broker/session/client_rights.h"
-#include "broker/session/publish/sparkplug.h"
 #include "broker/session/send.h"
 
 namespace tern::session {
@@ -112,7 +111,7 @@ inline std::optional<Refusal> Inbound::CheckPacket(mqtt::Publish& publish) {
 }
 
 void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& message) {
-  using Stage = UnansweredPublish::State;
+  using Stage = PendingPublish::Stage;
   Client& client = owner();
   Sessions& sessions = client.sessions;
   const SharedBytes shared_payload = publish.payload.size() > mqtt::kInlinePayloadMax
@@ -133,8 +132,8 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
     state().received.Insert(publish.packet_id);
   }
   const auto make_entry = [&](Stage stage) {
-    UnansweredPublish entry;
-    entry.state = stage;
+    PendingPublish entry;
+    entry.stage = stage;
     entry.qos = publish.qos;
     entry.packet_id = publish.packet_id;
     entry.payload_bytes = static_cast<std::uint32_t>(message.payload.size());
@@ -150,14 +149,14 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
     sessions.store().SetRetained(for_store(), shared_payload, {client.handle(), number});
     if (waits) return;
   }
-  if (pending() != nullptr && pending()->has_unmatched()) {
+  if (pending() != nullptr && pending()->has_unrouted()) {
     pending()->Add(make_entry(Stage::kDeferred));
     return;
   }
   const Publisher::Outcome outcome = RoutePublish(
       client, message, shared_payload, pending() != nullptr ? pending()->next_number() : 1);
   if (publish.qos == QoS::k0) return;
-  UnansweredPublish entry = make_entry(outcome.awaited == 0 ? Stage::kDone : Stage::kWaiting);
+  PendingPublish entry = make_entry(outcome.awaited == 0 ? Stage::kDone : Stage::kWaiting);
   entry.matched = outcome.matched;
   entry.awaited = outcome.awaited;
   if (outcome.awaited == 0 && idle()) return Acknowledge(entry);
@@ -165,8 +164,8 @@ void Inbound::Accept(const mqtt::Publish& publish, const mqtt::MessageView& mess
 }
 
 void Inbound::PublishRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload) {
-  UnansweredPublish entry;
-  entry.state = UnansweredPublish::State::kStoring;
+  PendingPublish entry;
+  entry.stage = PendingPublish::Stage::kStoring;
   entry.message = MessageRef(message, shared_payload);
   const Ticket ticket{owner().handle(), EditPending().Add(std::move(entry))};
   owner().sessions.store().SetRetained(message, shared_payload, ticket);
@@ -235,8 +234,8 @@ void Inbound::AcknowledgeDropped(const mqtt::Publish& publish, Reason reason, Dr
 }
 
 void Inbound::AcknowledgeInOrder(QoS qos, mqtt::PacketId packet_id, Reason reason) {
-  UnansweredPublish entry;
-  entry.state = UnansweredPublish::State::kDone;
+  PendingPublish entry;
+  entry.stage = PendingPublish::Stage::kDone;
   entry.qos = qos;
   entry.packet_id = packet_id;
   entry.reason = reason;
@@ -245,7 +244,7 @@ void Inbound::AcknowledgeInOrder(QoS qos, mqtt::PacketId packet_id, Reason reaso
   pending()->Add(std::move(entry));
 }
 
-void Inbound::Acknowledge(const UnansweredPublish& entry) {
+void Inbound::Acknowledge(const PendingPublish& entry) {
   Client& client = owner();
   Recorder& recorder = client.sessions.recorder();
   Reason reason = entry.reason;
@@ -293,7 +292,7 @@ void Inbound::ReceiveDurableQos2(mqtt::PacketId packet_id, const mqtt::MessageVi
                                  const SharedBytes& shared_payload) {
   const Client& client = owner();
   state().received.Insert(packet_id);
-  UnansweredPublish entry;
+  PendingPublish entry;
   entry.qos = QoS::k2;
   entry.packet_id = packet_id;
   entry.payload_bytes = static_cast<std::uint32_t>(message.payload.size());

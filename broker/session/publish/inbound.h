@@ -74,7 +74,7 @@ class Inbound {
                                               const Rejection& rejection);
   // Acknowledges a publish that is not routed, with the reason where the protocol has one.
   void AcknowledgeDropped(const mqtt::Publish& publish, mqtt::Reason reason, DropReason drop);
-  void Acknowledge(const UnansweredPublish& entry);
+  void Acknowledge(const PendingPublish& entry);
   [[nodiscard]] bool IsQos2Repeat(const mqtt::Publish& publish) const;
   // Pauses or resumes reading, by how much waits.
   void LimitReading();

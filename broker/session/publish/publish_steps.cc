@@ -1,5 +1,6 @@
 #include "broker/session/publish/publish_steps.h"
 
+#include <algorithm>
 #include <functional>
 #include <string>
 #include <utility>
@@ -45,6 +46,17 @@ mqtt::MessageView ViewPublish(const mqtt::Publish& publish) {
   }
   if (drop != DropReason::kStreamFull) return {Reason::kNotAuthorized, drop, nullptr};
   return {Reason::kQuotaExceeded, drop, "cannot store the message: a stream is full"};
+}
+
+// spBv1.0/GROUP/NBIRTH/NODE or spBv1.0/GROUP/DBIRTH/NODE/DEVICE.
+bool IsSparkplugBirth(std::string_view topic) {
+  constexpr std::string_view kNamespace = "spBv1.0/";
+  if (!topic.starts_with(kNamespace)) return false;
+  const std::string_view rest = topic.substr(topic.find('/', kNamespace.size()) + 1);
+  const bool is_node = rest.starts_with("NBIRTH/");
+  return (is_node || rest.starts_with("DBIRTH/")) &&
+         std::ranges::count(rest, '/') == (is_node ? 1 : 2) && !topic.ends_with('/') &&
+         topic.find("//") == std::string_view::npos;
 }
 
 void LogDenial(const Client& client, std::string_view topic) {
@@ -128,6 +140,23 @@ Publisher::Outcome RoutePublish(const Client& client, const mqtt::MessageView& m
                                  message.topic);
   }
   return outcome;
+}
+
+void RetainSparkplugBirth(Client& client, mqtt::MessageView message,
+                          const SharedBytes& shared_payload) {
+  const auto [tenant, local] = tenancy::SplitTopic(message.topic);
+  if (!IsSparkplugBirth(local)) return;
+  const std::string topic =
+      tenancy::QualifyTopic(tenant, std::string("$sparkplug/certificates/").append(local));
+  const bool is_too_long = topic.size() > mqtt::kMaxStringSize;
+  if (is_too_long || client.sessions.tenants().IsFull(topic)) {
+    const DropReason reason = is_too_long ? DropReason::kTooLarge : DropReason::kTenantFull;
+    return client.sessions.recorder().CountDrop(client, Direction::kFromClient, reason, topic);
+  }
+  message.topic = topic;
+  message.qos = mqtt::QoS::k0;
+  message.retain = true;
+  client.inbound.PublishRetained(message, shared_payload);
 }
 
 void DropPublish(const Client& client, DropReason reason, const mqtt::Publish& publish) {

@@ -31,6 +31,9 @@ struct Rejection {
 Publisher::Outcome RoutePublish(const Client& client, const mqtt::MessageView& message,
                                 const SharedBytes& shared_payload, std::uint64_t number,
                                 const RetainedVersion& version = {});
+// A Sparkplug Aware server (Sparkplug 3.0, section 10.1.4) retains a copy of each birth message.
+void RetainSparkplugBirth(Client& client, mqtt::MessageView message,
+                          const SharedBytes& shared_payload);
 
 // Counts, logs and traces a publish that is not routed.
 void DropPublish(const Client& client, DropReason reason, const mqtt::Publish& publish);

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "broker/mqtt/packets.h"
-#include "broker/session/publish/unanswered.h"
 #include "broker/session/reactor/environment.h"
 #include "broker/session/streams/page_budget.h"
 
@@ -20,6 +19,12 @@ class Sessions;
 
 class Backpressure final : private net::TimerOwner {
  public:
+  // The publishes of all clients that wait for the store.
+  struct Unanswered {
+    std::uint64_t publishes = 0;
+    std::uint64_t payload_bytes = 0;
+  };
+
   explicit Backpressure(Sessions& sessions);
 
   // After each PUBLISH. May pause the connection.
@@ -38,8 +43,7 @@ class Backpressure final : private net::TimerOwner {
   [[nodiscard]] bool LacksDiskSpace(std::string_view topic, std::uint64_t bytes, bool retain) {
     return (is_disk_full() || MayOverrunDisk(bytes)) && DiskRejects(topic, bytes, retain);
   }
-  // The publishes of all clients that wait for the store.
-  [[nodiscard]] Unanswered::Totals& unanswered() noexcept { return unanswered_; }
+  [[nodiscard]] Unanswered& unanswered() noexcept { return unanswered_; }
   [[nodiscard]] bool ExceedsPublishBytes() const noexcept {
     return unanswered_.payload_bytes > publish_bytes_max_ || MayOverrunDisk(0);
   }
@@ -69,7 +73,7 @@ class Backpressure final : private net::TimerOwner {
   const admission::PressureGauge* const pressure_;
   const std::uint64_t publish_bytes_max_;
   PublishRates rates_;
-  Unanswered::Totals unanswered_;
+  Unanswered unanswered_;
   PageBudget page_budget_;
   bool is_peer_behind_ = false;
   bool is_memory_high_ = false;

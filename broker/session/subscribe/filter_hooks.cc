@@ -42,16 +42,6 @@ std::shared_ptr<hook::Event> MakeEvent(const hook::Link* hooks, hook::Event::Kin
 
 }  // namespace
 
-bool FilterHooks::CheckSubscribes() const {
-  const hook::Link* const hooks = client_.sessions.hooks();
-  return hooks != nullptr && !hooks->subscribe_hooks().empty();
-}
-
-bool FilterHooks::CheckUnsubscribes() const {
-  const hook::Link* const hooks = client_.sessions.hooks();
-  return hooks != nullptr && !hooks->unsubscribe_hooks().empty();
-}
-
 void FilterHooks::Ask(
     const mqtt::Subscribe& subscribe, std::span<const Reason> refusals,
     std::function<void(const mqtt::Subscribe&, const std::vector<Reason>&)> done) {

@@ -22,8 +22,6 @@ class FilterHooks {
  public:
   explicit FilterHooks(Client& client) : client_(client) {}
 
-  [[nodiscard]] bool CheckSubscribes() const;
-  [[nodiscard]] bool CheckUnsubscribes() const;
   // These pause reading, and call `done` later with the filters as the hooks leave them. `done` may
   // destroy this object. `refusals` has the access rules' decision for each filter.
   void Ask(const mqtt::Subscribe& subscribe, std::span<const mqtt::Reason> refusals,

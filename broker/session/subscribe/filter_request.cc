@@ -5,6 +5,7 @@
 
 #include "broker/auth/shared_groups.h"
 #include "broker/auth/tenant_access.h"
+#include "broker/hook/link.h"
 #include "broker/mqtt/decoder.h"
 #include "broker/mqtt/topic.h"
 #include "broker/session/client_rights.h"
@@ -76,7 +77,8 @@ void FilterRequest::OnSubscribe(const mqtt::Frame& frame) {
         {Reason::kQuotaExceeded, "SUBSCRIBE has too many user properties"});
   }
   packet_id_ = subscribe->packet_id;
-  if (!hooks_.CheckSubscribes()) return Subscribe(*subscribe, {});
+  const hook::Link* const link = client_.sessions.hooks();
+  if (link == nullptr || link->subscribe_hooks().empty()) return Subscribe(*subscribe, {});
   std::vector<Reason> refusals;
   for (const mqtt::Subscription& wanted : subscribe->subscriptions) {
     const std::string text = client_.mount.QualifySubscription(wanted.filter);
@@ -278,7 +280,8 @@ void FilterRequest::OnUnsubscribe(const mqtt::Frame& frame) {
   }
   packet_id_ = unsubscribe->packet_id;
   codes_.resize(unsubscribe->filters.size());
-  if (!hooks_.CheckUnsubscribes()) return Unsubscribe(*unsubscribe);
+  const hook::Link* const link = client_.sessions.hooks();
+  if (link == nullptr || link->unsubscribe_hooks().empty()) return Unsubscribe(*unsubscribe);
   hooks_.Ask(*unsubscribe, [this](const mqtt::Unsubscribe& decided) {
     client_.phase == Phase::kConnected ? Unsubscribe(decided) : Finish();
   });

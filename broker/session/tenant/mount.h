@@ -35,9 +35,6 @@ class Mount {
   }
   // The result may be no valid filter.
   [[nodiscard]] std::string QualifySubscription(std::string_view text) const;
-  [[nodiscard]] std::string QualifyClientId(std::string_view id) const {
-    return tenancy::QualifyName(tenant(), id);
-  }
 
   // Whether QualifyTopic() returns this for some topic.
   [[nodiscard]] bool Contains(std::string_view topic) const noexcept {
