@@ -14,14 +14,14 @@ std::uint32_t GetShardOfCursor(std::string_view cursor) {
 
 Outcome FindShardRange(const Cluster& cluster, std::string_view cursor, ShardRange& range) {
   range.shards = cluster.shards();
-  std::vector<std::uint32_t> shards(range.shards);
-  std::iota(shards.begin(), shards.end(), 0U);
+  const std::uint32_t first = std::min(GetShardOfCursor(cursor), range.shards - 1);
+  std::vector<std::uint32_t> shards(range.shards - first);
+  std::iota(shards.begin(), shards.end(), first);
   std::vector<std::string> leaders;
-  if (Outcome found = cluster.nodes().FindLeaders(shards, leaders); !found.done()) return found;
-  range.end = std::min(GetShardOfCursor(cursor), range.shards - 1);
-  range.leader = leaders[range.end];
-  if (range.leader.empty()) return ReportNoShardLeader();
-  while (range.end < range.shards && leaders[range.end] == range.leader) ++range.end;
+  if (Outcome found = cluster.AwaitLeaders(shards, 1, leaders); !found.done()) return found;
+  range.leader = leaders.front();
+  range.end = first;
+  while (range.end < range.shards && leaders[range.end - first] == range.leader) ++range.end;
   return {};
 }
 

@@ -48,8 +48,18 @@ Outcome Cluster::FindClientLeaders(const std::vector<std::string>& client_ids,
   std::vector<std::uint32_t> shards;
   shards.reserve(client_ids.size());
   for (const std::string& id : client_ids) shards.push_back(replica::ShardOf(id, shards_));
-  if (Outcome found = nodes_->FindLeaders(shards, leaders); !found.done()) return found;
-  return std::ranges::any_of(leaders, &std::string::empty) ? ReportNoShardLeader() : Outcome();
+  return AwaitLeaders(shards, shards.size(), leaders);
+}
+
+Outcome Cluster::AwaitLeaders(const std::vector<std::uint32_t>& shards, std::size_t required,
+                              std::vector<std::string>& leaders) const {
+  const auto deadline = std::chrono::steady_clock::now() + kTransferTimeout;
+  for (;; std::this_thread::sleep_for(kRetryPause)) {
+    leaders.clear();
+    if (Outcome found = nodes_->FindLeaders(shards, leaders); !found.done()) return found;
+    if (std::ranges::none_of(std::span(leaders).first(required), &std::string::empty)) return {};
+    if (std::chrono::steady_clock::now() >= deadline) return ReportNoShardLeader();
+  }
 }
 
 Outcome Cluster::ListUp(std::vector<std::string>& up, std::vector<Member>* down) const {

@@ -38,6 +38,8 @@ class Cluster {
   static constexpr Seconds kCallTimeout{8};
   // Covers an election.
   static constexpr Seconds kLeaderTimeout{5};
+  // Covers a leader transfer, which a healthy cluster may start at any time.
+  static constexpr Seconds kTransferTimeout{1};
   static constexpr std::chrono::milliseconds kRetryPause{50};
 
   // `self` is the name of this node.
@@ -72,6 +74,9 @@ class Cluster {
   // The leader of each client's shard. Fails if one has none.
   Outcome FindClientLeaders(const std::vector<std::string>& client_ids,
                             std::vector<std::string>& leaders) const;
+  // Fails if one of the first `required` shards has no leader. The others' may be empty.
+  Outcome AwaitLeaders(const std::vector<std::uint32_t>& shards, std::size_t required,
+                       std::vector<std::string>& leaders) const;
 
   // Runs the cluster handler, as a user's call does.
   template <typename Request, typename Response>
