@@ -121,9 +121,24 @@ TEST_F(NodeProblems, ATenantThatReachedAQuotaBetweenTwoChecksIsListedForAMinute)
     EXPECT_THAT(findings.ShortDebugString(),
                 testing::HasSubstr(std::string(tenancy::kQuotaKeys[quota])));
     EXPECT_THAT(check(CounterProblems::kListedSeconds, 3).items(), IsEmpty());
-    facts_.tenants_at_quota["acme"] = "publish_rate";
+    facts_.tenants_at_quota["acme"] = tenancy::kQuotaKeys[quota];
     EXPECT_THAT(check(10, 4).items(), IsEmpty()) << "FindNodeProblems lists it";
   }
+}
+
+TEST_F(NodeProblems, AQuotaThatStaysReachedHidesNoBurstAtAnother) {
+  CounterProblems counters;
+  facts_.tenants_at_quota["acme"] = "max_sessions (1 of 1)";
+  facts_.quota_rejections["acme"] = {};
+  v1::NodeFindings findings;
+  counters.Check(facts_, findings);
+  facts_.quota_rejections["acme"] = {0, 1, 6, 149, 0, 0};
+  findings = FindNodeProblems(facts_);
+  counters.Check(facts_, findings);
+  ASSERT_THAT(NameProblems(findings.items()), ElementsAre("warning tenant_at_quota acme"));
+  EXPECT_EQ(findings.items(0).message(),
+            "the tenant has reached max_sessions (1 of 1); it was also rejected at "
+            "max_subscriptions, slowed down at publish_rate in the last minute");
 }
 
 TEST_F(NodeProblems, RefusedFilesAreListedUntilTheyLoad) {

@@ -181,6 +181,13 @@ void CheckTenants(const NodeFacts& facts, v1::NodeFindings& findings) {
   }
 }
 
+void AppendToProblem(const ProblemKind& kind, const std::string& subject, const std::string& text,
+                     v1::NodeFindings& findings) {
+  for (auto& item : *findings.mutable_items()) {
+    if (item.kind() == kind.name && item.subject() == subject) item.mutable_message()->append(text);
+  }
+}
+
 }  // namespace
 
 void CounterProblems::Check(const NodeFacts& facts, v1::NodeFindings& findings) {
@@ -222,14 +229,23 @@ void CounterProblems::Check(const NodeFacts& facts, v1::NodeFindings& findings) 
       if (is_new) before[name].count = rejections[quota];
       return has_grown(name, rejections[quota]);
     };
+    const auto listed = facts.tenants_at_quota.find(tenant);
+    const std::string reached = listed == facts.tenants_at_quota.end() ? "" : listed->second;
     reasons.clear();
     for (std::size_t quota = 0; quota < tenancy::kStoredBytes; ++quota) {
-      if (was_rejected(quota)) add_reason(std::string(tenancy::kQuotaKeys[quota]), reasons);
+      const std::string key(tenancy::kQuotaKeys[quota]);
+      if (!was_rejected(quota) || reached.find(key) != std::string::npos) continue;
+      add_reason((quota < tenancy::kCountQuotas ? "rejected at " : "slowed down at ") + key,
+                 reasons);
     }
-    if (!reasons.empty() && !facts.tenants_at_quota.contains(tenant) && ++at_quota <= kTenantsMax) {
-      *findings.add_items() = MakeProblem(
-          problem::kTenantAtQuota, tenant,
-          "the tenant was slowed down or rejected at " + reasons + " in the last minute");
+    if (!reasons.empty()) {
+      reasons += " in the last minute";
+      if (!reached.empty()) {
+        AppendToProblem(problem::kTenantAtQuota, tenant, "; it was also " + reasons, findings);
+      } else if (++at_quota <= kTenantsMax) {
+        *findings.add_items() =
+            MakeProblem(problem::kTenantAtQuota, tenant, "the tenant was " + reasons);
+      }
     }
     if (was_rejected(tenancy::kStoredBytes) && !facts.full_tenants.contains(tenant) &&
         ++full <= kTenantsMax) {
