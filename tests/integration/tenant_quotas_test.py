@@ -105,6 +105,16 @@ class SingleNodeTest(QuotaCase):
         self.post("/publish", topic="$tenant/acme/t", text="x")
         self.join(0).publish("t", b"a paused publisher does not keep the node from stopping")
 
+    def test_the_usage_shows_what_the_api_publishes(self):
+        self.start(1, publish_rate=5)
+        accepted = []
+
+        def is_reached():
+            accepted.append(ask(self.nodes[0], "POST", "/publish", {"topic": "t", "text": "x"}, token=CONFINED)[0] == 200)
+            return ask(self.nodes[0], "GET", "/tenants/acme", token=CONFINED)[1]["usage"].get("reached") == ["publish_rate"]
+        wait_for(is_reached, "the rate in the usage", 30, 0.02)
+        self.await_usage(messages_received=sum(accepted), publish_rate=0, publish_bytes_rate=0)
+
     @needs("promtool")
     def test_metrics_need_a_token_and_show_its_tenant(self):
         self.start(1, max_connections=5)

@@ -87,8 +87,8 @@ Outcome ChargeTenant(NodeCalls& node, const mqtt::MessageView& message, bool is_
   namespace figure = tenancy::figure;
   tenancy::Ledger& ledger = node.store().shared().ledger;
   const auto [tenant, local] = tenancy::SplitTopic(message.topic);
-  const auto account = ledger.Find(tenant);
-  if (account == nullptr) return {};
+  const auto tally = ledger.Find(tenant);
+  if (tally == nullptr) return {};
   // The loops run on the steady clock.
   const auto now_ms = static_cast<std::uint64_t>(
       std::chrono::steady_clock::now().time_since_epoch() / std::chrono::milliseconds(1));
@@ -101,13 +101,15 @@ Outcome ChargeTenant(NodeCalls& node, const mqtt::MessageView& message, bool is_
   if (tenancy::NeedsStorage(message) && full.Contains(message.topic)) {
     change[figure::kRejected + tenancy::kStoredBytes] = 1;
     outcome = {Outcome::Kind::kUnavailable, tenancy::kTenantIsFull};
-  } else if (is_own && ledger.Draw(*account, credit, {1, bytes}, now_ms) != 0) {
+  } else if (is_own && ledger.Draw(*tally, credit, {1, bytes}, now_ms) != 0) {
     change[figure::kRejected + credit.exhausted] = 1;
     outcome = {Outcome::Kind::kUnavailable, "the tenant has reached its " +
                                                 std::string(tenancy::kQuotaKeys[credit.exhausted]) +
                                                 "; try again later"};
+  } else if (is_own) {
+    ledger.CountApiMessage(*tally, bytes, now_ms);
   }
-  ledger.Add(*account, change, now_ms);
+  ledger.Add(*tally, change, now_ms);
   return outcome;
 }
 

@@ -96,7 +96,7 @@ bool Ledger::Advance(Tally& tally) {
     full_revision_.Add();
     counters_.full.Set(std::ssize(full_));
   }
-  std::uint64_t due_ms = tally.owes_reply_ ? 0 : tally.due_ms_;
+  std::uint64_t due_ms = tally.owes_reply_ ? 0 : std::min(tally.due_ms_, tally.api_second_end_ms_);
   if (tally.is_deleted_) due_ms = UINT64_MAX;
   if (due_ms == tally.scheduled_ms_) return false;
   schedule_.erase({std::exchange(tally.scheduled_ms_, due_ms), name});
@@ -159,6 +159,12 @@ void Ledger::Add(Tally& tally, const Figures& change, std::uint64_t now_ms) {
   for (std::size_t quota = 0; quota < kQuotaKeys.size(); ++quota) {
     CountRejections(tally, quota, change[figure::kRejected + quota]);
   }
+  AdvanceAndWake(tally);
+}
+
+void Ledger::CountApiMessage(Tally& tally, std::uint64_t bytes, std::uint64_t now_ms) {
+  const auto lock = LockAt(now_ms);
+  tally.CountApiMessage(bytes);
   AdvanceAndWake(tally);
 }
 

@@ -139,6 +139,8 @@ class Ledger {
 
   // ---- For the admin API ----
 
+  // Adds a message that was published in the tenant's name to its totals and its measured rates.
+  void CountApiMessage(Tally& tally, std::uint64_t bytes, std::uint64_t now_ms);
   [[nodiscard]] Usage Read(std::string_view tenant) const;
   // Those of the last minute on this node.
   [[nodiscard]] std::vector<std::pair<std::string, Resource>> ListExceededShares(
@@ -153,7 +155,7 @@ class Ledger {
   };
 
   [[nodiscard]] std::unique_lock<std::mutex> LockAt(std::uint64_t now_ms);
-  // After each change of an tally. Both return whether next_due_ms() has become earlier.
+  // After each change of a tally. Both return whether next_due_ms() has become earlier.
   bool Advance(Tally& tally);
   bool UpdateNextDue();
   void AdvanceAndWake(Tally& tally);

@@ -174,7 +174,25 @@ void Tally::AdvanceRound() {
   if (HasWaiters()) due_ms_ = 0;
 }
 
+void Tally::CountApiMessage(std::uint64_t bytes) {
+  AdvanceApiRate();
+  if (api_second_end_ms_ == UINT64_MAX) api_second_end_ms_ = context_.now_ms + 1000;
+  api_second_ = {api_second_[0] + 1, api_second_[1] + bytes};
+  Change(figure::kReceived, 1, kLazyReportMs);
+  Change(figure::kReceived + 1, bytes, kLazyReportMs);
+}
+
+void Tally::AdvanceApiRate() {
+  if (context_.now_ms < api_second_end_ms_) return;
+  for (std::size_t part = 0; part < api_second_.size(); ++part) {
+    Change(figure::kPerSecond + part, api_second_[part] - api_last_second_[part], kLazyReportMs);
+  }
+  api_last_second_ = std::exchange(api_second_, {});
+  api_second_end_ms_ = api_last_second_[0] == 0 ? UINT64_MAX : context_.now_ms + 1000;
+}
+
 void Tally::Advance() {
+  AdvanceApiRate();
   SumShards();
   const std::uint64_t limit = tenant_.quotas.max_stored_bytes;
   free_bytes_.Set(limit == 0

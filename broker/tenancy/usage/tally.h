@@ -89,6 +89,7 @@ class Tally {
   [[nodiscard]] std::uint64_t Draw(Credit& credit, const Tokens& wanted);
   void SetPaused(Credit& credit, std::uint64_t paused);
   void Add(const Figures& change);
+  void CountApiMessage(std::uint64_t bytes);
   void UpdatePeers(bool is_new_incarnation);
   void ReadRow(std::uint64_t from, const Report::Row& row);
   // Adds a row to the report of each peer that needs one, and sets the next due time.
@@ -103,6 +104,7 @@ class Tally {
   void ReportWithin(std::uint64_t delay_ms);
   void SumShards();
   void AdvanceRound();
+  void AdvanceApiRate();
   // Gives the waiter what room there is. Nothing if it has to wait for more.
   [[nodiscard]] std::optional<Reservation> Serve(Quota quota, Waiter& waiter);
   [[nodiscard]] bool IsAcknowledged(std::uint64_t version) const;
@@ -117,6 +119,10 @@ class Tally {
   Gauge free_bytes_;
   RateBucket bucket_;
   std::uint64_t unreported_draws_us_ = 0;
+  // The API has no reactor to measure its rate, so the tally does, second by second.
+  Tokens api_second_ = {};
+  Tokens api_last_second_ = {};  // part of figure::kPerSecond
+  std::uint64_t api_second_end_ms_ = UINT64_MAX;
   Figures own_ = {};
   Figures totals_ = {};
   ShardUsage in_shards_;  // of the cluster, steady through leader changes
