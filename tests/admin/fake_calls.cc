@@ -40,7 +40,7 @@ const CallTable& FakeCalls::Table() {
     return Outcome();
   });
   AddUnavailable(table, rpc::KickClient, rpc::ListMembers, rpc::DrainMember, rpc::ResumeMember,
-                 rpc::RemoveMember, rpc::ExportSession, rpc::ImportSessions, rpc::ExportRetained,
+                 rpc::RemoveMember, rpc::ExportSession, rpc::ExportShard, rpc::ImportSessions, rpc::ExportRetained,
                  rpc::ImportRetained, rpc::ExportWills, rpc::ImportWills, rpc::ListShards,
                  rpc::GetClusterStatus, rpc::ListSessions, rpc::GetSession, rpc::ListQueuedMessages,
                  rpc::SkipSessionMessage, rpc::DeleteSession, rpc::ListSubscriptions,

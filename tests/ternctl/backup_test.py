@@ -5,6 +5,7 @@ import http.client
 import http.server
 import json
 import os
+import subprocess
 import sys
 import tempfile
 import threading
@@ -558,6 +559,84 @@ class Backup(OwnBrokerTest):
             file.writelines(lines)
         self.ctl(broker, "restore", self.file)
         self.assertEqual(self.received(broker, "s", 2), ["s/0", "s/1"])
+
+    def fill(self, broker, count, expiry_s=lambda number: 86400):
+        """Returns the lines of `count` sessions with up to three messages; every 97th queue is larger than a page."""
+        lines = []
+        for number in range(count):
+            lines.append({"session": {"client_id": f"d{number}", "session_expiry_s": expiry_s(number),
+                                      "subscriptions": [{"filter": f"cmd/d{number}", "qos": 1}]}})
+            payloads = [RANDOM.randbytes(30_000) for _ in range(20)] if number % 97 == 0 else [b"x" * 300] * (number % 4)
+            lines += [{"queued": {"topic": f"cmd/d{number}/{n}", "qos": 1, "payload": base64.b64encode(payload).decode()}}
+                      for n, payload in enumerate(payloads)]
+        self.ctl(broker, "import", "-", stdin="".join(json.dumps(line) + "\n" for line in lines))
+        return self.group(lines)
+
+    def group(self, lines):
+        """The topics and payloads by client identifier, in the order of the lines."""
+        queues = {}
+        for line in lines:
+            if "session" in line:
+                self.assertNotIn(line["session"]["client_id"], queues)
+                queue = queues[line["session"]["client_id"]] = []
+            else:
+                queue.append((line["queued"]["topic"], line["queued"]["payload"]))
+        return queues
+
+    def export(self, broker, **options):
+        return self.group(map(json.loads, self.ctl(broker, "export", "-", **options).splitlines()))
+
+    def test_sessions_are_read_in_bulk(self):
+        broker = self.start({"cluster.shards": 5})
+        saved = self.fill(broker, 2000, lambda number: (86400, 3000, 600)[number % 3])
+        broker.stop()
+        broker.start_again().await_ready()  # The queues are on disk now.
+        exported = self.export(broker)
+        self.assertEqual(exported, saved)
+        kinds = [int(name[1:]) % 3 for name in exported]
+        self.assertEqual(kinds, sorted(kinds))
+        self.assertEqual(self.export(broker, env={"TMPDIR": self.file}), saved, "without a temporary file")
+        with Leaderless(broker) as proxy:
+            self.assertEqual(self.export(proxy), saved)
+            self.assertLess(proxy.requests, 300)
+        self.assertEqual([ask(broker, "GET", f"/export/shards/{rest}")[0] for rest in ("4", "5", "x", "0?cursor=zz")], [200, 400, 400, 400])
+
+    def test_a_cluster_that_may_have_older_nodes(self):
+        cluster = self.enterContext(Cluster(3, {"cluster.formats": 12}))
+        wait_for(lambda: are_leaders_spread(cluster.nodes), "settled leaders", 60, 0.1)
+        saved = self.fill(cluster.nodes[0], 30)
+        self.assertEqual(ask(cluster.nodes[1], "GET", "/export/shards/0")[0], 404)
+        self.assertEqual(self.export(cluster.nodes[1]), saved)
+
+    def test_compressed_files_and_pipes(self):
+        old = self.start()
+        saved = self.fill(old, 20)
+        for ending, program in ((".zst", "zstd"), (".gz", "gzip")):
+            file = self.file + ending
+            self.ctl(old, "backup", file)
+            plain = subprocess.run([program, "-dc", file], capture_output=True, text=True, check=True).stdout
+            self.assertIn("payload_at", plain)
+            new = self.start()
+            self.assertIn("set TMPDIR", self.ctl(new, "restore", file, code=1, env={"TMPDIR": self.file}))
+            self.ctl(new, "restore", file)
+            self.assertEqual(self.export(new), saved)
+
+            # Several frames from the real program, whole and damaged.
+            text = self.ctl(old, "export", "-").encode()
+            packed = b"".join(subprocess.run([program, "-c"], input=part, capture_output=True, check=True).stdout
+                              for part in (text[:1000], text[1000:]))
+            flipped = packed[:-6] + bytes([packed[-6] ^ 1]) + packed[-5:]
+            for data, problem in ((packed[:-2], "truncated"), (flipped, ""), (packed + b"garbage", "invalid"), (packed, None)):
+                with open(self.file + "-lines", "wb") as lines:
+                    lines.write(data)
+                self.assertIn(problem or "", self.ctl(new, "import", self.file + "-lines", code=int(problem is not None)))
+            self.assertEqual(self.export(new), saved)
+        piped = self.ctl(old, "backup", "-")
+        new = self.start()
+        self.assertIn("the backup is truncated", self.ctl(new, "restore", "-", code=1, stdin=piped[:piped.rindex("{\"end")]))
+        self.ctl(new, "restore", "-", stdin=piped)
+        self.assertEqual(self.export(new), saved)
+        self.assertEqual(sorted(os.listdir(os.path.dirname(self.file))), ["backup-lines", "backup.gz", "backup.zst"])
 
     def test_lines_for_other_programs(self):
         broker = self.start()

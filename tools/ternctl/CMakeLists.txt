@@ -25,6 +25,11 @@ target_link_libraries(ternctl PRIVATE ${UNISTRING_LIBRARY})
 target_sources(ternctl PRIVATE connection_ends.cc fault_tolerance.cc help.cc http_client.cc member_commands.cc problems.cc progress.cc)
 target_sources(ternctl PRIVATE rebalance.cc stream_export.cc stream_import.cc tenant_commands.cc)
 
+find_package(ZLIB REQUIRED)
+find_library(ZSTD_LIBRARY zstd REQUIRED)
+target_sources(ternctl PRIVATE backup_io.cc compression.cc session_export.cc)
+target_link_libraries(ternctl PRIVATE ZLIB::ZLIB ${ZSTD_LIBRARY})
+
 # Without I/O and JSON, for the unit tests and the fuzzer.
 add_library(ternctl_mosquitto STATIC
   mosquitto/database.cc mosquitto/findings.cc mosquitto/owners.cc mosquitto/packet_ids.cc mosquitto/plan.cc)

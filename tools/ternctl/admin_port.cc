@@ -80,6 +80,17 @@ AdminPort::AdminPort(const ConnectionOptions& options)
       tenant_(options.tenant),
       client_(options) {}
 
+AdminPort::AdminPort(const AdminPort& other)
+    : endpoints_(other.endpoints_),
+      token_(other.token_),
+      tenant_(other.tenant_),
+      client_(other.client_.options()) {
+  for (std::size_t i = 0; i < endpoints_.size(); ++i) {
+    if (other.current_ == &other.endpoints_[i]) current_ = &endpoints_[i];
+    if (other.reported_.contains(&other.endpoints_[i])) reported_.insert(&endpoints_[i]);
+  }
+}
+
 Json AdminPort::Ask(const std::string& verb, std::string_view path, const Fields& fields,
                     const Json& body) const {
   Fields scoped = fields;

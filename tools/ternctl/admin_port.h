@@ -35,6 +35,9 @@ class AdminPort {
   // The token is the first word of the token file's first line that is no comment. Throws
   // std::runtime_error if an endpoint is invalid or a file cannot be read.
   explicit AdminPort(const ConnectionOptions& options);
+  // For another thread. It goes on with the same endpoint.
+  AdminPort(const AdminPort& other);
+  AdminPort& operator=(const AdminPort&) = delete;
 
   using Fields = std::vector<std::pair<std::string, std::string>>;
 

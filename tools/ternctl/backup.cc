@@ -1,18 +1,8 @@
 #include "tools/ternctl/backup.h"
 
-#include <absl/cleanup/cleanup.h>
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <chrono>
-#include <cstdio>
-#include <cstring>
-#include <filesystem>
-#include <fstream>
 #include <functional>
-#include <iostream>
 #include <optional>
 #include <set>
 #include <stdexcept>
@@ -23,29 +13,24 @@
 #include "broker/session/reserved_ids.h"
 #include "tools/ternctl/account_transfer.h"
 #include "tools/ternctl/backup_file.h"
+#include "tools/ternctl/backup_io.h"
 #include "tools/ternctl/connection_ends.h"
 #include "tools/ternctl/plural.h"
 #include "tools/ternctl/progress.h"
 #include "tools/ternctl/request_size.h"
+#include "tools/ternctl/session_export.h"
 #include "tools/ternctl/stream_import.h"
 #include "tools/ternctl/text_table.h"
 
 namespace tern::ctl {
 namespace {
 
-constexpr const char* kExportRows = "1000";
 constexpr std::size_t kSessionsMax = 500;  // of one request
-constexpr std::uint32_t kShortExpirySeconds = 3600;
-constexpr long kNotFound = 404;
 constexpr long kTooLarge = 413;
 constexpr long kUnavailable = 503;
 // While the store finds another leader.
 constexpr auto kPatience = std::chrono::seconds(30);
 constexpr auto kPause = std::chrono::milliseconds(200);
-
-std::runtime_error FileProblem(const std::string& file) {
-  return std::runtime_error(file + ": " + std::strerror(errno));
-}
 
 // Tenants, run-time users, roles and bans.
 struct AccountCounts {
@@ -103,15 +88,6 @@ std::string FormatProgress(const std::string& activity, const BackupCounts& coun
          (counts.streams.records == 0 ? "" : ", " + FormatCount(counts.streams.records, "record"));
 }
 
-// " 42%"; empty for a pipe, whose size is unknown.
-std::string FormatPercentRead(std::ifstream& file, const std::string& path) {
-  std::error_code error;
-  const std::uintmax_t size = std::filesystem::file_size(path, error);
-  const std::streamoff position = file.rdbuf()->pubseekoff(0, std::ios::cur, std::ios::in);
-  if (error || size == 0 || position < 0) return {};
-  return " " + std::to_string(static_cast<std::uintmax_t>(position) * 100 / size) + "%";
-}
-
 AskWithRetry BindPort(const AdminPort& port) {
   return std::bind_front(&AskUntilItIsDone, std::cref(port));
 }
@@ -123,7 +99,7 @@ class Exporter {
   Exporter(const AdminPort& port, BackupWriter& writer, bool show_progress)
       : port_(port), writer_(writer), progress_(show_progress) {}
 
-  void Run(const StreamDefinitions& streams, bool history) {
+  void Run(const StreamDefinitions& streams, bool history, const std::string& scratch_folder) {
     // First, so that nothing that a restore publishes is appended before them.
     ExportStreams(port_, streams, history, [this](const std::string& kind, const Json& content) {
       writer_.WriteStreamLine(kind, content);
@@ -132,7 +108,10 @@ class Exporter {
     ForEachPage("/export/retained", {{"cursor", ""}}, [this](const Json& page) {
       for (const Json& message : page.at("messages")) writer_.Retained(message);
     });
-    ExportSessions();
+    ExportSessions(port_, scratch_folder, [this](const std::string& kind, const Json& content) {
+      kind == "session" ? writer_.Session(content) : writer_.Queued(content);
+      progress_.Update([this] { return FormatProgress("saving", writer_.counts()); });
+    });
     // Last, so that whoever has subscribed to one is there again when it is published.
     ForEachPage("/export/wills", {{"cursor", ""}}, [this](const Json& page) {
       for (const Json& connection : page.value("connections", Json::array())) {
@@ -152,38 +131,6 @@ class Exporter {
       progress_.Update([this] { return FormatProgress("saving", writer_.counts()); });
       fields.back().second = page.value("next", "");
     } while (!fields.back().second.empty());
-  }
-
-  // A session starts to expire when it is restored, so those that expire soon come last.
-  void ExportSessions() {
-    std::vector<std::pair<std::uint32_t, std::string>> short_lived;
-    ForEachPage("/sessions", {{"limit", kExportRows}, {"cursor", ""}}, [&](const Json& page) {
-      for (const Json& session : page.at("sessions")) {
-        const auto expiry_s = session.at("session_expiry_s").get<std::uint32_t>();
-        if (expiry_s > kShortExpirySeconds) {
-          Export(session.at("client_id"));
-        } else if (expiry_s != 0) {  // Others end with their connections.
-          short_lived.emplace_back(expiry_s, session.at("client_id").get<std::string>());
-        }
-      }
-    });
-    std::sort(short_lived.begin(), short_lived.end(), std::greater<>());
-    for (const auto& [expiry_s, client_id] : short_lived) Export(client_id);
-  }
-
-  void Export(const std::string& client_id) {
-    try {
-      ForEachPage("/export/sessions/{client_id}", {{"client_id", client_id}, {"cursor", ""}},
-                  [this](const Json& page) {
-                    if (page.contains("session") && !page["session"].is_null()) {
-                      writer_.Session(page["session"]);
-                    }
-                    for (const Json& message : page.at("queued")) writer_.Queued(message);
-                  });
-    } catch (const Refusal& refusal) {
-      // It has ended since the list was made.
-      if (refusal.status() != kNotFound) throw;
-    }
   }
 
   const AdminPort& port_;
@@ -508,73 +455,44 @@ std::string ImportRecords(const AdminPort& port,
 }
 
 Answer Backup(const AdminPort& port, const BackupArguments& arguments, Output output) {
-  const bool to_stdout = arguments.file == "-";
-  const std::string part = arguments.file + ".part";
-  std::ofstream file;
-  int fd = -1;
-  if (!to_stdout) {
-    // It holds clients' messages, so only its owner may read it. A leftover would keep its mode.
-    ::unlink(part.c_str());
-    fd = ::open(part.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0) throw FileProblem(part);
-  }
-  // Half a backup is of no use, and may be what has filled the disk.
-  const absl::Cleanup remove_part = [&] {
-    if (to_stdout) return;
-    ::close(fd);
-    std::remove(part.c_str());
-  };
-  if (!to_stdout) {
-    file.open(part, std::ios::binary);
-    if (!file) throw FileProblem(part);
-  }
-  std::ostream& out = to_stdout ? std::cout : file;
+  BackupOutput file(arguments.file);
   const auto tenants = port.tenant().empty() ? ExportTenants(BindPort(port)) : std::nullopt;
   const bool has_accounts = port.tenant().empty() && HasAccounts(BindPort(port));
   const StreamDefinitions streams = ReadStreamDefinitions(port);
-  BackupWriter writer(out, arguments.sealed, !streams.empty(), tenants);
+  BackupWriter writer(file.stream(), arguments.sealed, !streams.empty(), tenants);
   AccountCounts account_counts{.tenants = writer.counts().accounts};
   if (has_accounts) {
     ExportAccounts(BindPort(port), [&](const char* kind, const Json& record) {
       if (writer.Account(kind, record)) account_counts.Add(kind);
     });
   }
-  // Records on stdout may reach the same terminal, also through a pipe.
-  Exporter exporter(port, writer, !to_stdout);
-  exporter.Run(streams, arguments.history);
+  // Exported lines may reach the same terminal, also through a pipe.
+  Exporter exporter(port, writer, !file.is_stdout() || (arguments.sealed && !file.is_terminal()));
+  exporter.Run(streams, arguments.history, file.GetScratchFolder());
   writer.End();
-  if (to_stdout) return {};
-  file.close();
-  if (!file || ::fsync(fd) != 0 || std::rename(part.c_str(), arguments.file.c_str()) != 0)
-    throw FileProblem(part);
+  file.Commit();
+  if (file.is_stdout()) return {};
   return Done("saved", writer.counts(), account_counts, {}, output);
 }
 
 Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output output) {
-  errno = 0;
-  std::ifstream file;
-  const bool from_stdin = arguments.file == "-" && !arguments.sealed;
-  if (!from_stdin) {
-    file.open(arguments.file, std::ios::binary);
-    if (!file) throw FileProblem(arguments.file);
-  }
+  BackupInput file(arguments.file, arguments.sealed);
   std::int64_t elapsed_s = 0;
   bool has_tenants = false;
   ConnectionEnds ends;
   StreamImporter streams(port);
   if (arguments.sealed) {
     Progress verification;
-    const BackupRead read = ReadBackup(file, true, [&](const std::string& kind, Json& content) {
+    const BackupRead read = ReadBackup(file.stream(), true, [&](const std::string& kind, Json& content) {
       has_tenants = has_tenants || kind == "tenant";
       if (arguments.replace) ends.Add(kind, content);
       if (IsStreamLine(kind) && kind != "record") streams.CheckDefinition(kind, content);
-      verification.Update([&] { return "verifying" + FormatPercentRead(file, arguments.file); });
+      verification.Update([&] { return "verifying" + file.FormatPercentRead(); });
     });
     const auto elapsed = std::chrono::system_clock::now() - read.time;
     elapsed_s = std::max<std::int64_t>(
         std::chrono::duration_cast<std::chrono::seconds>(elapsed).count(), 0);
-    file.clear();
-    file.seekg(0);
+    file.Rewind();
   }
   const BridgeTraces bridges = ReadBridgeTraces(port);
   if (arguments.sealed && !arguments.replace) DemandEmpty(port, bridges, has_tenants);
@@ -583,11 +501,11 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   AccountCounts account_counts;
   Progress progress;
   const auto describe = [&] {
-    return FormatProgress("restoring" + FormatPercentRead(file, arguments.file), importer.counts());
+    return FormatProgress("restoring" + file.FormatPercentRead(), importer.counts());
   };
   ClusterRecordFilter cluster_records;
   bool is_watcher = false;  // the last session read
-  ReadBackup(from_stdin ? std::cin : file, arguments.sealed,
+  ReadBackup(file.stream(), arguments.sealed,
              [&](const std::string& kind, Json& content) {
                progress.Update(describe);
                if (!port.tenant().empty() && cluster_records.Skip(kind, content)) return;
@@ -605,9 +523,8 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   if (!ends.empty()) {
     // The sessions that subscribe to wills and presence events are in place. Now the others.
     importer.FlushSessions();
-    file.clear();
-    file.seekg(0);
-    ReadBackup(file, true, [&](const std::string& kind, Json& content) {
+    file.Rewind();
+    ReadBackup(file.stream(), true, [&](const std::string& kind, Json& content) {
       progress.Update(describe);
       if (IsAccountRecord(kind) || IsStreamLine(kind) || kind == "retained") return;
       if (kind == "session") is_watcher = ends.AddSession(content);

@@ -10,7 +10,7 @@
 namespace tern::ctl {
 
 struct BackupArguments {
-  std::string file;      // "-": stdout or stdin, where that is allowed
+  std::string file;      // "-": stdout or stdin
   bool sealed = true;    // with a version, a sum and an end; false: the lines alone
   bool replace = false;  // restore, even where there are sessions or retained messages already
   bool history = false;  // save all records of streams

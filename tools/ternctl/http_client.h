@@ -58,6 +58,7 @@ class HttpClient {
 
   // Sends the request once, on a new connection.
   [[nodiscard]] HttpResult Send(const Endpoint& endpoint, const HttpCall& call);
+  [[nodiscard]] const ConnectionOptions& options() const { return options_; }
 
  private:
   void ConfigureTls(const Endpoint& endpoint);

@@ -3,12 +3,14 @@
 // A session's subscriptions and the numbers of what is queued are of one moment; later pages have
 // what is left of those messages.
 #include <algorithm>
+#include <future>
 #include <utility>
 
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/page.h"
 #include "broker/admin/calls/queue_reader.h"
+#include "broker/admin/calls/record_pages.h"
 #include "broker/admin/calls/retained.h"
 #include "broker/admin/calls/stored_message.h"
 #include "broker/admin/nodes/routes.h"
@@ -25,6 +27,12 @@ using Kind = Outcome::Kind;
 
 // Retained messages that are looked at in one turn.
 constexpr std::uint32_t kExportSliceMessages = 16;
+// What one turn of the store copies of sessions, in bytes. A session, subscription or message also
+// counts with a fixed cost.
+constexpr std::size_t kTurnCost = std::size_t{128} << 10;
+constexpr std::size_t kItemCost = 1024;
+// Ends a page among clients that have nothing to export.
+constexpr int kPageTurnsMax = 200;
 
 // Offsets do not survive a restore, so a backup has only sequence numbers.
 void ShowPosition(const streams::Catalog& catalog, std::span<const std::uint64_t> numbers,
@@ -67,38 +75,78 @@ void ShowSession(const streams::Catalog& catalog, const replica::Shard& shard,
   }
 }
 
-struct Begun {
+// A session whose queue is being read.
+struct SessionExport {
   v1::StoredSession session;
   QueuePlace place;
+  std::future<QueueSlice> slice = {};  // from place.next on, if that has been requested
 };
 
-// On the store's loop. Nothing: there is no such session.
-std::optional<Begun> Begin(const streams::Catalog& catalog, const replica::StoreView& leader,
-                           const std::string& client_id) {
-  const replica::SessionRecord* record = leader.FindSession(client_id);
-  if (record == nullptr) return std::nullopt;
-  Begun begun;
-  ShowSession(catalog, leader.OfClient(client_id).state(), *record, begun.session);
-  begun.place = {replica::ShardOf(client_id, leader.shards()), record->id, 1,
-                 record->queue.last_sequence()};
+// On the store's loop.
+SessionExport BeginExport(const streams::Catalog& catalog, replica::ShardLoop& store,
+                          std::uint32_t shard, const replica::SessionRecord& record) {
+  SessionExport begun{{}, {shard, record.id, 1, record.queue.last_sequence()}};
+  ShowSession(catalog, store.view().shard(shard), record, begun.session);
+  if (record.queue.messages().size() == 0) {
+    begun.place.next = begun.place.last + 1;
+    return begun;
+  }
+  std::promise<QueueSlice> promise;
+  begun.slice = promise.get_future();
+  ReadQueue(store, begun.place, std::move(promise));
   return begun;
 }
 
+// Adds messages until the queue ends or `page_bytes` reaches the size of a page.
+Outcome ContinueExport(NodeCalls& node, SessionExport& running, std::size_t& page_bytes,
+                       v1::ExportSessionResponse& response) {
+  QueuePlace& place = running.place;
+  replica::ShardLoop& store = node.store().OfShard(place.shard);
+  while (place.next <= place.last && page_bytes < kExportBytes) {
+    std::optional<QueueSlice> slice;
+    if (!running.slice.valid()) {
+      slice = Await<QueueSlice>(store.loop(), [&store, place](auto promise) {
+        ReadQueue(store, place, std::move(promise));
+      });
+    } else if (running.slice.wait_for(kPatience) == std::future_status::ready) {
+      slice = running.slice.get();
+    }
+    if (!slice) return TooSlow();
+    if (!slice->readable) return {Kind::kInternal, "cannot read the queued messages from disk"};
+    AttachPayloads(*slice);
+    for (v1::StoredMessage& message : slice->messages) {
+      page_bytes += message.ByteSizeLong();
+      response.add_queued()->Swap(&message);
+    }
+    place.next = slice->next;
+  }
+  if (place.next <= place.last) {
+    response.set_next(EncodeCursor(place.shard, place.session.raw(), place.next, place.last));
+  }
+  return {};
+}
+
 Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
-                      v1::ExportSessionResponse& answer) {
-  QueuePlace place;
+                      v1::ExportSessionResponse& response) {
+  SessionExport running;
   if (request.cursor().empty()) {
     replica::ShardLoop& store = node.store().OfClient(request.client_id());
-    auto begun = Ask(store.loop(), [&leader = store.view(), client_id = request.client_id(),
+    auto begun = Ask(store.loop(), [&store, client_id = request.client_id(),
                                     catalog = node.store().shared().catalog_source.Get()] {
-      return Begin(*catalog, leader, client_id);
+      std::optional<SessionExport> found;
+      if (const replica::SessionRecord* const record = store.view().FindSession(client_id)) {
+        const std::uint32_t shard = replica::ShardOf(client_id, store.view().shards());
+        found = BeginExport(*catalog, store, shard, *record);
+      }
+      return found;
     });
     if (!begun) return TooSlow();
     if (!*begun || node.LacksTenant(request.client_id()))
       return {Kind::kNotFound, "no session found for client " + request.client_id()};
-    answer.mutable_session()->Swap(&(*begun)->session);
-    place = (*begun)->place;
+    running = **std::move(begun);
+    response.mutable_session()->Swap(&running.session);
   } else {
+    QueuePlace& place = running.place;
     std::uint64_t session = 0;
     if (!DecodeCursor(request.cursor(), place.shard, session, place.next, place.last) ||
         place.shard >= node.store().shards()) {
@@ -106,25 +154,74 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
     }
     place.session = replica::SessionId(session);
   }
-  replica::ShardLoop& store = node.store().OfShard(place.shard);
   std::size_t bytes = 0;
-  while (place.next <= place.last && bytes < kExportBytes) {
-    auto slice = Await<QueueSlice>(store.loop(), [&store, place](auto promise) {
-      ReadQueue(store, place, std::move(promise));
+  return ContinueExport(node, running, bytes, response);
+}
+
+// On the store's loop. The queues' pages are then read from disk together. Returns nothing unless
+// this node leads the shard, because it would take one that it has given up for empty.
+std::optional<RecordSlice<SessionExport>> BeginExports(const streams::Catalog& catalog,
+                                                       replica::ShardLoop& store,
+                                                       const RecordPlace& from,
+                                                       std::string_view tenant) {
+  if (!store.view().OfShard(from.shard).leads()) return std::nullopt;
+  std::size_t cost = 0;
+  const auto is_full = [&cost](std::size_t /*rows*/) { return cost >= kTurnCost; };
+  return ReadRecords<SessionExport>(
+      store.view(), from, tenant, is_full, [&](const replica::SessionRecord& record) {
+        std::optional<SessionExport> begun;
+        if (!record.durable || record.expiry_s == 0) return begun;
+        cost += kItemCost * (1 + record.subscriptions.size());
+        for (auto at = record.queue.messages().LowerBound(0); at && cost < kTurnCost; ++at) {
+          cost += kItemCost + at->cost;
+        }
+        begun = BeginExport(catalog, store, from.shard, record);
+        return begun;
+      });
+}
+
+Outcome ExportOwnShard(NodeCalls& node, const v1::ExportShardRequest& request,
+                       v1::ExportShardResponse& response) {
+  std::optional<RecordPlace> place = ParseRecordPlace(request.cursor());
+  if (place && request.cursor().empty()) place->shard = request.shard();
+  if (!place || place->shard != request.shard() || place->shard >= node.store().shards()) {
+    return RejectCursor();
+  }
+  response.set_shards(node.store().shards());
+  replica::ShardLoop& store = node.store().OfShard(request.shard());
+  std::size_t bytes = 0;
+  for (int turn = 0; turn < kPageTurnsMax; ++turn) {
+    auto slice = Ask(store.loop(), [&store, from = *place, tenant = request.tenant(),
+                                    catalog = node.store().shared().catalog_source.Get()] {
+      return BeginExports(*catalog, store, from, tenant);
     });
     if (!slice) return TooSlow();
-    if (!slice->readable) return {Kind::kInternal, "cannot read the queued messages from disk"};
-    AttachPayloads(*slice);
-    for (v1::StoredMessage& message : slice->messages) {
-      bytes += message.ByteSizeLong();
-      answer.add_queued()->Swap(&message);
+    if (!*slice) return ReportNoShardLeader();
+    for (SessionExport& running : (*slice)->rows) {
+      if (node.LacksTenant(running.session.client_id())) continue;
+      v1::ExportSessionResponse& row = *response.add_sessions();
+      row.mutable_session()->Swap(&running.session);
+      bytes += row.ByteSizeLong();
+      if (Outcome read = ContinueExport(node, running, bytes, row); !read.done()) return read;
+      if (bytes < kExportBytes) continue;
+      response.set_next(TextOf(RecordPlace{request.shard(), row.session().client_id()}));
+      return {};
     }
-    place.next = slice->next;
+    place = std::move((*slice)->next);
+    if (place->shard != request.shard()) return {};
   }
-  if (place.next <= place.last) {
-    answer.set_next(EncodeCursor(place.shard, place.session.raw(), place.next, place.last));
-  }
+  response.set_next(TextOf(*place));
   return {};
+}
+
+Outcome ExportShard(const Cluster& cluster, const v1::ExportShardRequest& request,
+                    v1::ExportShardResponse& response) {
+  if (request.shard() >= cluster.shards()) {
+    return {Kind::kInvalid, "shard: expected less than " + std::to_string(cluster.shards())};
+  }
+  std::vector<std::string> leaders;
+  Outcome found = cluster.AwaitLeaders({request.shard()}, 1, leaders);
+  return found.done() ? cluster.CallNode(leaders[0], rpc::ExportShard, request, response) : found;
 }
 
 struct MessageSlice {
@@ -170,6 +267,15 @@ Outcome ExportRetained(NodeCalls& node, const v1::ExportRetainedRequest& request
 
 void AddExportCalls(NodeCalls& node, Cluster& cluster) {
   cluster.Add(rpc::ExportSession, node.Bind(ExportSession), OnShardLeader());
+  cluster.Add(rpc::ExportShard, node.Bind(ExportOwnShard),
+              [&node](const Cluster& all, const v1::ExportShardRequest& request,
+                      v1::ExportShardResponse& response) -> Outcome {
+                // An older member may lead a shard at any time.
+                if (!node.store().shared().catalog_source.has_format_13()) {
+ return {Kind::kNotFound, "this call needs cluster format 13"};
+}
+                return ExportShard(all, request, response);
+              });
   cluster.Add(rpc::ExportRetained, node.Bind(ExportRetained));
 }
 
