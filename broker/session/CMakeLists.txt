@@ -40,6 +40,7 @@ tern_library(tern_session
     route/handoff.cc
     route/outbox.cc
     route/publisher.cc
+    route/route_template.cc
     route/stream_router.cc
     sessions.cc
     streams/stream_access.cc

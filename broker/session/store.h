@@ -82,6 +82,8 @@ struct SlotPick {
 struct Origin {
   net::ConnectionHandle connection;
   std::uint32_t client_hash = 0;
+  // Only a route template has matched, so the shard's leader finds out whether anybody subscribes.
+  bool is_unconfirmed = false;
   RetainedVersion version = {};  // of the stored value, if the message is its live copy
 };
 

@@ -163,11 +163,11 @@ void ShardReplica::AdvertiseRoutes() {
   if (nodes_.is_standalone()) return ConfirmRoutes(barrier);
   environment_.links.Call(0, [shard = shard_, barrier,
                               changes = std::exchange(output_.route_changes, {})](Store& first) {
-    for (const auto& [share, filter, is_repeat] : changes) {
+    for (const auto& [share, filter, is_repeat, id_level] : changes) {
       if (is_repeat) {
-        first.routes().RepeatRoute(shard, share, filter);
+        first.routes().RepeatRoute(shard, {share, filter, id_level});
       } else {
-        first.routes().StoreRouteChanged(shard, share, filter);
+        first.routes().StoreRouteChanged(shard, {share, filter, id_level});
       }
     }
     if (barrier == 0) return;

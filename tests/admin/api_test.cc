@@ -151,7 +151,8 @@ TEST_F(AdminApi, WhoMayReadMayNotChangeAnything) {
 
 TEST_F(AdminApi, AReadTokenCannotExport) {
   api_.UseTokens(Tokens());
-  for (const char* path : {"/export/retained", "/export/wills", "/export/sessions/a", "/export/shards/0"}) {
+  for (const char* path :
+       {"/export/retained", "/export/wills", "/export/sessions/a", "/export/shards/0"}) {
     for (const char* verb : {"GET", "HEAD"}) {
       Refused(AskAs("Bearer reader-reader-reader", verb, path), 403, "forbidden", "write role");
     }

@@ -10,6 +10,7 @@ tern_test(session
     bridge_client_test.cc
     client_history_test.cc
     client_parts_test.cc
+    route_template_test.cc
     connection_end_test.cc publish_window_test.cc
     delivery_test.cc
     group_commit_test.cc

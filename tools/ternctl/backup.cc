@@ -483,12 +483,13 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   StreamImporter streams(port);
   if (arguments.sealed) {
     Progress verification;
-    const BackupRead read = ReadBackup(file.stream(), true, [&](const std::string& kind, Json& content) {
-      has_tenants = has_tenants || kind == "tenant";
-      if (arguments.replace) ends.Add(kind, content);
-      if (IsStreamLine(kind) && kind != "record") streams.CheckDefinition(kind, content);
-      verification.Update([&] { return "verifying" + file.FormatPercentRead(); });
-    });
+    const BackupRead read =
+        ReadBackup(file.stream(), true, [&](const std::string& kind, Json& content) {
+          has_tenants = has_tenants || kind == "tenant";
+          if (arguments.replace) ends.Add(kind, content);
+          if (IsStreamLine(kind) && kind != "record") streams.CheckDefinition(kind, content);
+          verification.Update([&] { return "verifying" + file.FormatPercentRead(); });
+        });
     const auto elapsed = std::chrono::system_clock::now() - read.time;
     elapsed_s = std::max<std::int64_t>(
         std::chrono::duration_cast<std::chrono::seconds>(elapsed).count(), 0);
@@ -505,19 +506,18 @@ Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output o
   };
   ClusterRecordFilter cluster_records;
   bool is_watcher = false;  // the last session read
-  ReadBackup(file.stream(), arguments.sealed,
-             [&](const std::string& kind, Json& content) {
-               progress.Update(describe);
-               if (!port.tenant().empty() && cluster_records.Skip(kind, content)) return;
-               account_counts.Add(kind);
-               if (IsAccountRecord(kind)) return accounts.Add(kind, std::move(content));
-               accounts.Flush();  // wills are checked against them
-               if (IsStreamLine(kind)) return streams.Add(kind, std::move(content), elapsed_s);
-               streams.Flush();
-               if (kind == "session") is_watcher = ends.AddSession(content);
-               if (ends.empty() || kind == "retained" || (is_watcher && !IsConnectionEnd(kind)))
-                 importer.Take(kind, content);
-             });
+  ReadBackup(file.stream(), arguments.sealed, [&](const std::string& kind, Json& content) {
+    progress.Update(describe);
+    if (!port.tenant().empty() && cluster_records.Skip(kind, content)) return;
+    account_counts.Add(kind);
+    if (IsAccountRecord(kind)) return accounts.Add(kind, std::move(content));
+    accounts.Flush();  // wills are checked against them
+    if (IsStreamLine(kind)) return streams.Add(kind, std::move(content), elapsed_s);
+    streams.Flush();
+    if (kind == "session") is_watcher = ends.AddSession(content);
+    if (ends.empty() || kind == "retained" || (is_watcher && !IsConnectionEnd(kind)))
+      importer.Take(kind, content);
+  });
   accounts.Flush();
   streams.Finish();
   if (!ends.empty()) {

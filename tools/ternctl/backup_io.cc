@@ -67,7 +67,9 @@ BackupOutput::~BackupOutput() {
   ::unlink(part_name_.c_str());
 }
 
-bool BackupOutput::is_terminal() const { return ::isatty(fd_) == 1; }
+bool BackupOutput::is_terminal() const {
+  return ::isatty(fd_) == 1;
+}
 
 std::string BackupOutput::GetScratchFolder() const {
   if (is_stdout()) return GetTemporaryFolder();
@@ -124,7 +126,9 @@ BackupInput::BackupInput(const std::string& name, bool must_seek)
   }
 }
 
-BackupInput::~BackupInput() { ::close(fd_); }
+BackupInput::~BackupInput() {
+  ::close(fd_);
+}
 
 void BackupInput::Rewind() {
   seekable_.clear();

@@ -70,7 +70,7 @@ class BackupInput final : private std::streambuf {
   std::vector<char> encoded_;
   std::span<const char> unread_;  // of `encoded_`
   std::vector<char> plain_;
-  bool is_whole_ = true;  // no frame is unfinished
+  bool is_whole_ = true;    // no frame is unfinished
   std::uint64_t size_ = 0;  // of what stream() reads; 0: unknown
   std::uint64_t bytes_read_ = 0;
   std::istream sequential_{this};

@@ -443,14 +443,15 @@ void AddBackup(CLI::App& app, Arguments& arguments) {
   };
   add("backup", "Back up durable sessions, retained messages, wills, users, streams and queues",
       "Output file (- for stdout), compressed if it ends in .zst or .gz.\n"
-      "It appears only once the backup is complete", true, &ctl::Backup);
+      "It appears only once the backup is complete",
+      true, &ctl::Backup);
   add("restore", "Restore a backup into a broker without sessions or retained messages",
       "Backup file (- for stdin), which may be compressed", true, &ctl::Restore)
       ->add_flag(
           "--replace", arguments.backup.replace,
           "Restore into a non-empty broker, overwriting sessions and topics found in the backup");
-  add("export", "Export sessions and retained messages as JSON lines", "Output file (- for stdout), compressed if it ends in .zst or .gz",
-      false, &ctl::Backup);
+  add("export", "Export sessions and retained messages as JSON lines",
+      "Output file (- for stdout), compressed if it ends in .zst or .gz", false, &ctl::Backup);
   AddMosquittoImport(
       *add("import",
            "Import JSON lines written by export, overwriting matching sessions and topics,\n"

@@ -57,7 +57,8 @@ class PostponedSessions {
   static constexpr std::int64_t kNone = -1;
 
   void Check() const {
-    if (!file_) throw std::runtime_error("a temporary file in " + folder_ + ": " + std::strerror(errno));
+    if (!file_)
+      throw std::runtime_error("a temporary file in " + folder_ + ": " + std::strerror(errno));
   }
 
   const std::string folder_;
@@ -132,7 +133,8 @@ class SessionExporter {
           AskUntilItIsDone(port, "GET", "/sessions", {{"limit", "1000"}, {"cursor", cursor}});
       for (const Json& session : page.at("sessions")) {
         if (session.at("session_expiry_s") == 0) continue;
-        const auto first_page = ReadPage(port, kSessionPath, {{"client_id", session.at("client_id")}});
+        const auto first_page =
+            ReadPage(port, kSessionPath, {{"client_id", session.at("client_id")}});
         if (first_page) Add(port, *first_page);
       }
       cursor = page.value("next", "");
@@ -152,8 +154,8 @@ class SessionExporter {
     const Json& session = first_page.at("session");
     take_("session", session);
     for (std::string cursor = WriteMessages(first_page); !cursor.empty();) {
-      const auto page =
-          ReadPage(port, kSessionPath, {{"client_id", session.at("client_id")}, {"cursor", cursor}});
+      const auto page = ReadPage(port, kSessionPath,
+                                 {{"client_id", session.at("client_id")}, {"cursor", cursor}});
       cursor = page ? WriteMessages(*page) : "";
     }
   }

@@ -272,8 +272,8 @@ void AddExportCalls(NodeCalls& node, Cluster& cluster) {
                       v1::ExportShardResponse& response) -> Outcome {
                 // An older member may lead a shard at any time.
                 if (!node.store().shared().catalog_source.has_format_13()) {
- return {Kind::kNotFound, "this call needs cluster format 13"};
-}
+                  return {Kind::kNotFound, "this call needs cluster format 13"};
+                }
                 return ExportShard(all, request, response);
               });
   cluster.Add(rpc::ExportRetained, node.Bind(ExportRetained));

@@ -33,7 +33,8 @@ struct RecordSlice {
 };
 
 // On the store's loop, for about a tenth of a millisecond: rows until `is_full` of their number.
-// `show` makes one of a record, or nothing. With a tenant, neither rows nor the next place are another's.
+// `show` makes one of a record, or nothing. With a tenant, neither rows nor the next place are
+// another's.
 template <typename Row, typename Show>
 RecordSlice<Row> ReadRecords(const replica::StoreView& leader, const RecordPlace& from,
                              std::string_view tenant, const auto& is_full, const Show& show) {

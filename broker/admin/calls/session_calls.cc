@@ -33,11 +33,13 @@ Outcome ListOwnSessions(NodeCalls& node, const v1::ListSessionsRequest& request,
     replica::ShardLoop& home = node.store().OfShard(place->shard);
     const replica::StoreView& leader = home.view();
     auto slice = Ask(home.loop(), [&leader, from = *place, wanted, tenant = request.tenant()] {
-      return ReadRecords<v1::Session>(leader, from, tenant, StopAt(wanted), [&](const auto& record) {
-        std::optional<v1::Session> session;
-        if (record.durable) WriteSessionRow(leader, record, session.emplace());
-        return session;
-      });
+      return ReadRecords<v1::Session>(leader, from, tenant, StopAt(wanted),
+                                      [&](const auto& record) {
+                                        std::optional<v1::Session> session;
+                                        if (record.durable)
+                                          WriteSessionRow(leader, record, session.emplace());
+                                        return session;
+                                      });
     });
     if (!slice) return TooSlow();
     page.Took(slice->rows.size());

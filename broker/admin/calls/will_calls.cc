@@ -78,9 +78,9 @@ Outcome ExportOwnWills(NodeCalls& node, const v1::ExportWillsRequest& request,
     replica::ShardLoop& home = node.store().OfShard(place->shard);
     const replica::StoreView& leader = home.view();
     auto slice = Ask(home.loop(), [&leader, from = *place, tenant = request.tenant()] {
-      return ReadRecords<PendingEnd>(leader, from, tenant, StopAt(kSliceWills), [&](const auto& record) {
-        return ShowPendingEnd(leader, from.shard, record);
-      });
+      return ReadRecords<PendingEnd>(
+          leader, from, tenant, StopAt(kSliceWills),
+          [&](const auto& record) { return ShowPendingEnd(leader, from.shard, record); });
     });
     if (!slice) return TooSlow();
     for (PendingEnd& end : slice->rows) {

@@ -131,7 +131,8 @@ Publisher::Outcome RoutePublish(const Client& client, const mqtt::MessageView& m
                                 const SharedBytes& shared_payload, std::uint64_t number,
                                 const RetainedVersion& version) {
   Sessions& sessions = client.sessions;
-  Publication publication(message, shared_payload, {client.handle(), client.id_hash, version},
+  Publication publication(message, shared_payload,
+                          {client.handle(), client.id_hash, false, version},
                           sessions.buffers().frames);
   const Publisher::Outcome outcome = sessions.publisher().Publish(
       publication, {client.handle(), message.qos == QoS::k0 ? 0 : number});

@@ -4,8 +4,11 @@
 #include <iterator>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "broker/mqtt/frame_builder.h"
+#include "broker/routing/shard_hash.h"
+#include "broker/session/route/route_template.h"
 #include "broker/session/subscribe/member_scopes.h"
 #include "broker/streams/subscription.h"
 #include "storage/base/check.h"
@@ -55,6 +58,7 @@ void Publisher::Match(std::string_view topic) {
   if (version == matched_version_ && topic == matched_topic_ && index_.Now() == stamp_) return;
   matched_version_ = version;
   matched_topic_ = topic;
+  hashed_tag_ = 0;
   do {
     stamp_ = index_.Now();
     index_.Match(topic, found_);
@@ -75,16 +79,19 @@ Publisher::Outcome Publisher::Publish(Publication& publication, Ticket ticket,
   }
   const bool is_kept = has_streams && streams_.Match(message.topic, message.qos);
   Match(message.topic);
-  if (found_.empty() && !is_kept) {
+  used_ = template_picks_ = 0;
+  for (const routing::MatchedSlot& matched : found_.slots()) {
+    if (is_kept && matched.shared() && streams_.ReplacesGroup(matched.slot(), stamp_)) continue;
+    Collect(matched, publication, reached);
+  }
+  if (used_ == 0 && !is_kept && CountFilters() == 0) {
     Drop(DropReason::kNoSubscriber, publication);
     return {.has_no_route = true};
   }
   if (tracer_ != nullptr && tracer_->on()) [[unlikely]]
     TellMatched(publication);
-  used_ = 0;
-  for (const routing::MatchedSlot& matched : found_.slots()) {
-    if (is_kept && matched.shared() && streams_.ReplacesGroup(matched.slot(), stamp_)) continue;
-    Collect(matched, publication, reached);
+  if (template_picks_ != 0 && used_ == 1 && !is_kept && CountFilters() == 0) {
+    return {SendElsewhere(publication, targets_[0], ticket, /*is_unconfirmed=*/true) ? 1U : 0U};
   }
   Outcome outcome = HandOver(publication, ticket);
   if (!is_kept) return outcome;
@@ -112,7 +119,10 @@ void Publisher::CollectShare(const routing::MatchedSlot& matched, const Publicat
   if (!matched.shared()) {
     if (!share.plain) return;
     for (const routing::Destination destination : matched.destinations()) {
-      if (IsIn(share, destination)) Add(destination, {matched.slot()});
+      // A leader has the filters themselves, and needs no template.
+      if (HasTag(destination) && !(IsCovered(destination) && IsAddressed(matched, destination)))
+        continue;
+      if (IsIn(share, RemoveTag(destination))) Add(RemoveTag(destination), {matched.slot()});
     }
     return;
   }
@@ -161,7 +171,8 @@ bool Publisher::IsPickedAhead(routing::Destination destination, bool ephemeral) 
 void Publisher::TellMatched(const Publication& publication) {
   Tracer::Details details;
   details.publisher = publication.origin().client_hash;
-  details.filters = static_cast<std::uint32_t>(found_.slots().size());
+  details.filters =
+      static_cast<std::uint32_t>(std::max<std::size_t>(CountFilters(), template_picks_));
   tracer_->Tell(TraceStep::kMatched, {}, publication.message(), details);
 }
 
@@ -210,7 +221,9 @@ std::size_t Publisher::CountShards(std::string_view topic) {
   for (const routing::MatchedSlot& matched : found_.slots()) {
     if (matched.shared()) continue;
     for (const routing::Destination destination : matched.destinations()) {
-      if (destination.kind() == routing::Destination::Kind::kShard) shards.insert(destination);
+      if (destination.kind() != routing::Destination::Kind::kShard) continue;
+      if (!HasTag(destination) || IsAddressed(matched, destination))
+        shards.insert(RemoveTag(destination));
     }
   }
   return shards.size();
@@ -262,7 +275,11 @@ void Publisher::PickElsewhere(const Publication& publication, std::span<const ro
   if (!matched.shared()) {
     for (const routing::Destination destination : matched.destinations()) {
       if (reached != nullptr && IsReached(*reached, destination)) continue;
-      if (Reaches(destination)) Add(destination, {matched.slot(), SlotPick::kEverybody});
+      if (HasTag(destination)) {
+        CollectTagged(matched, destination);
+      } else if (Reaches(destination)) {
+        Add(destination, {matched.slot(), SlotPick::kEverybody});
+      }
     }
     return;
   }
@@ -347,6 +364,35 @@ template <typename Counts>
   target.slots.push_back(slot);
 }
 
+bool Publisher::IsAddressed(const routing::MatchedSlot& matched, routing::Destination tagged) {
+  const routing::Destination shard = RemoveTag(tagged);
+  // While a filter gets a route of its own, it has both destinations.
+  if (IsCovered(tagged)) return !std::ranges::binary_search(matched.destinations(), shard);
+  if (shard == DestinationOf(SectionOf(shard), SectionName::kSelf)) return false;
+  if (std::exchange(hashed_tag_, tagged.raw() & tag::kMask) != (tagged.raw() & tag::kMask)) {
+    ReadClientId(matched_topic_, GetIdLevel(tagged), client_id_);
+    hashed_shard_ = routing::ShardOf(client_id_, GetShardCount(tagged));
+  }
+  return hashed_shard_ == SectionOf(shard);
+}
+
+[[gnu::noinline]] void Publisher::CollectTagged(const routing::MatchedSlot& matched,
+                                                routing::Destination tagged) {
+  if (!IsAddressed(matched, tagged) || !Reaches(RemoveTag(tagged))) return;
+  if (!IsCovered(tagged)) ++template_picks_;
+  Add(RemoveTag(tagged), {matched.slot(), SlotPick::kEverybody});
+}
+
+std::size_t Publisher::CountFilters() const {
+  const auto is_template = [](routing::Destination destination) {
+    return HasTag(destination) && !IsCovered(destination);
+  };
+  return static_cast<std::size_t>(
+      std::ranges::count_if(found_.slots(), [&](const routing::MatchedSlot& matched) {
+        return matched.shared() || !std::ranges::all_of(matched.destinations(), is_template);
+      }));
+}
+
 void Publisher::TellGroups(Target& catch_all) const {
   for (const routing::MatchedSlot& matched : found_.slots()) {
     if (!matched.shared()) continue;
@@ -357,7 +403,7 @@ void Publisher::TellGroups(Target& catch_all) const {
 }
 
 [[gnu::noinline]] bool Publisher::SendElsewhere(Publication& publication, Target& target,
-                                                Ticket ticket) {
+                                                Ticket ticket, bool is_unconfirmed) {
   const mqtt::MessageView& message = publication.message();
   const SharedBytes none;
   const SharedBytes& payload =
@@ -373,8 +419,9 @@ void Publisher::TellGroups(Target& catch_all) const {
     }
     return false;
   }
-  store_->Publish(target.destination, message, payload, publication.origin(), target.slots, stamp_,
-                  ticket);
+  Origin origin = publication.origin();
+  origin.is_unconfirmed = is_unconfirmed;
+  store_->Publish(target.destination, message, payload, origin, target.slots, stamp_, ticket);
   return ticket.number != 0;
 }
 

@@ -123,6 +123,9 @@ class Publisher {
   // The shards with a durable subscription to the topic that is not shared.
   [[nodiscard]] std::size_t CountShards(std::string_view topic);
 
+  // Counts and traces it.
+  void Drop(DropReason reason, const Publication& publication);
+
  private:
   struct Target {
     routing::Destination destination;
@@ -132,6 +135,11 @@ class Publisher {
   void Match(std::string_view topic);
   void Collect(const routing::MatchedSlot& matched, const Publication& publication,
                const Reached* reached);
+  // Whether the shard of a tagged destination is to get the matched message for this slot.
+  [[nodiscard]] bool IsAddressed(const routing::MatchedSlot& matched, routing::Destination tagged);
+  // Those of the match that are more than templates.
+  [[nodiscard]] std::size_t CountFilters() const;
+  void CollectTagged(const routing::MatchedSlot& matched, routing::Destination tagged);
   void CollectShare(const routing::MatchedSlot& matched, const Publication& publication,
                     const Share& share);
   // Among the members of a group at destinations that `counts` says; nothing: there are none. If
@@ -158,9 +166,9 @@ class Publisher {
   void Add(routing::Destination destination, SlotPick slot);
   Outcome HandOver(Publication& publication, Ticket ticket);
   // Returns whether an answer will come.
-  bool SendElsewhere(Publication& publication, Target& target, Ticket ticket);
+  bool SendElsewhere(Publication& publication, Target& target, Ticket ticket,
+                     bool is_unconfirmed = false);
   void TellMatched(const Publication& publication);
-  void Drop(DropReason reason, const Publication& publication);
 
   const routing::Destination self_;
   const routing::Index& index_;
@@ -177,6 +185,10 @@ class Publisher {
   routing::Stamp stamp_;               // of found_
   std::string matched_topic_;          // likewise
   std::uint64_t matched_version_ = 0;  // likewise
+  std::uint32_t hashed_tag_ = 0;       // likewise: the last template's tag; 0: none
+  std::uint32_t hashed_shard_ = 0;     // of the client ID that this template finds in the topic
+  std::string client_id_;
+  std::size_t template_picks_ = 0;  // among the slots of the current message's targets
   std::vector<routing::SharedDestination> members_;
   std::vector<Target> targets_;  // the first `used_` are of the current message
   std::size_t used_ = 0;

@@ -248,7 +248,7 @@ void VisitFields(FieldEncoder& out, const request::Publish& r) {
   if (form == Form::kOfStore) out(r.origin.connection);
   out(r.origin.client_hash);
   out.Flags(recipients.every_group, !recipients.plain, !recipients.skipped.empty(),
-            r.origin.version.known());
+            r.origin.version.known(), r.origin.is_unconfirmed);
   VisitGroups(out, recipients.groups);
   if (!recipients.skipped.empty()) VisitGroups(out, recipients.skipped);
   if (r.origin.version.known()) out(r.origin.version);
@@ -265,7 +265,7 @@ void VisitFields(FieldDecoder& in, request::Publish& r, Form form) {
   bool only_groups = false;
   bool has_skipped = false;
   bool has_version = false;
-  in.Flags(recipients.every_group, only_groups, has_skipped, has_version);
+  in.Flags(recipients.every_group, only_groups, has_skipped, has_version, r.origin.is_unconfirmed);
   recipients.plain = !only_groups;
   VisitGroups(in, recipients.groups);
   if (has_skipped) VisitGroups(in, recipients.skipped);

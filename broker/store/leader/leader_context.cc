@@ -41,13 +41,15 @@ LeaderContext::LeaderContext(NodeContext& node_context, std::uint32_t number)
       counters(node.counters),
       shard(number),
       history(std::max<std::size_t>(16, node.options.history_clients / node.map.shards)),
-      lists(node.index, session::DestinationOf(shard, session::SectionName::kSelf),
+      lists(node.index, shard, node.map.shards,
             {std::bind_front(&LeaderContext::MakeScope, this),
-             [this](std::string_view share, std::string_view filter) {
-               ReportRoute(share, filter, /*is_repeat=*/false);
+             [this](const RouteKey& route) { ReportRoute(route, /*is_repeat=*/false); },
+             [this](const RouteKey& route) {
+               if (node.before_route_removal) node.before_route_removal(shard, route);
              },
-             [this](std::string_view share, std::string_view filter) {
-               if (node.before_route_removal) node.before_route_removal(shard, share, filter);
+             [this](std::uint32_t subscriptions) {
+               return subscriptions > node.options.routes_before_template &&
+                      !node.nodes.is_standalone() && node.format >= life::kHasRouteTemplates;
              }}),
       publisher(session::DestinationOf(shard, session::SectionName::kSelf), node.index,
                 static_cast<routing::SharedStrategy>(settings.shared_subscriptions.strategy),
@@ -62,9 +64,10 @@ LeaderContext::LeaderContext(NodeContext& node_context, std::uint32_t number)
 
 // The peers of a new leader get all routes anyway. The first thread may know of a peer before this
 // one does.
-void LeaderContext::ReportRoute(std::string_view share, std::string_view filter, bool is_repeat) {
+void LeaderContext::ReportRoute(const RouteKey& route, bool is_repeat) {
   if (!leads || node.nodes.is_standalone()) return;
-  output.route_changes.push_back({std::string(share), std::string(filter), is_repeat});
+  output.route_changes.push_back(
+      {std::string(route.share), std::string(route.filter), is_repeat, route.id_level});
 }
 
 void LeaderContext::RecordDrop(std::string_view client_id, session::DropReason reason,
@@ -94,7 +97,7 @@ std::string LeaderContext::MakeScope(const LedSession& session, std::string_view
 void LeaderContext::CountArrival(std::uint32_t waiter) {
   Waiter complete;
   if (!waiters.Arrive(waiter, complete)) return;
-  if (complete.outbox == nullptr) return events.OnPublished(complete.ticket, true);
+  if (complete.outbox == nullptr) return events.OnPublished(complete.ticket, complete.is_matched);
   complete.outbox->OnArrived(complete.item, complete.version);
 }
 

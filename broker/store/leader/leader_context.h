@@ -82,7 +82,7 @@ struct LeaderContext {
                   std::uint64_t count = 1);
   // For a connection whose own node will not be able to report its end.
   void RecordDisconnect(std::string_view client_id, session::DisconnectReason cause);
-  void ReportRoute(std::string_view share, std::string_view filter, bool is_repeat);
+  void ReportRoute(const RouteKey& route, bool is_repeat);
   // See SubscriberLists::MakeScope. Empty, too, if the session's rights are not known here.
   [[nodiscard]] std::string MakeScope(const LedSession& session, std::string_view filter) const;
 

@@ -27,6 +27,7 @@ struct LeaderOutput {
     std::string share;  // empty: not a shared group
     std::string filter;
     bool is_repeat = false;  // see RouteAdvertiser::RepeatRoute()
+    std::uint8_t id_level = 0;
   };
 
   // For the clients of any node.

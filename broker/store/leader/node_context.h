@@ -19,6 +19,7 @@
 #include "broker/store/leader/leader_bodies.h"
 #include "broker/store/protocol/delivered_items.h"
 #include "broker/store/protocol/live_nodes.h"
+#include "broker/store/protocol/route_key.h"
 #include "broker/store/protocol/shard_map.h"
 #include "broker/store/protocol/slice.h"
 #include "broker/store/retained/retained_budget.h"
@@ -44,6 +45,8 @@ struct LeaderOptions {
   std::size_t history_clients = 4096;  // of all shards; see session::ClientHistory
   // Unix microseconds for records of streams. Null: loop time is used.
   std::uint64_t (*read_wall_us)() = nullptr;
+  // A template can match publishes that no filter does, so a few clients get none.
+  std::uint32_t routes_before_template = 64;
 };
 
 // What the leaders of all threads have in common. Thread-safe.
@@ -91,8 +94,7 @@ struct NodeContext {
   tenancy::FullTenants full_tenants = {};
   // Called before a subscription leaves the index. Unlike a LeaderOutput this cannot wait, because
   // reactors match meanwhile (RouteTable, rule 3).
-  std::function<void(std::uint32_t shard, std::string_view share, std::string_view filter)>
-      before_route_removal = {};
+  std::function<void(std::uint32_t shard, const RouteKey& route)> before_route_removal = {};
   // Takes the replies for SinksOf() this node, on the first thread.
   std::function<void(const std::shared_ptr<const streams::Reply>&)> on_sink_reply = {};
 

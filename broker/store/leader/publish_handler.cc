@@ -101,10 +101,15 @@ void PublishHandler::MatchAndDeliver(session::Publication& publication,
   if (is_from_outbox) {
     for (const std::string& name : recipients.groups) earlier.Add(source_, "$share/" + name);
   }
-  context_.publisher.PublishShare(publication,
-                                  {routing::Destination::Kind::kShard, recipients.plain, groups,
-                                   recipients.every_group, skipped},
-                                  {});
+  const session::Publisher::Outcome outcome =
+      context_.publisher.PublishShare(publication,
+                                      {routing::Destination::Kind::kShard, recipients.plain, groups,
+                                       recipients.every_group, skipped},
+                                      {});
+  if (!outcome.matched && publication.origin().is_unconfirmed) {
+    context_.publisher.Drop(DropReason::kNoSubscriber, publication);
+    context_.waiters.SetUnmatched(waiter_);
+  }
   // What is left over, if nobody was matched.
   if (!targets_.empty()) Deliver(publication, {}, {});
 }

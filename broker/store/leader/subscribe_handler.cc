@@ -28,7 +28,9 @@ void SubscribeHandler::Subscribe(LedSession& session, std::vector<session::Subsc
       proposal.codes.push_back(Reason::kQuotaExceeded);
       continue;
     }
-    context_.ReportRoute(subscription.share_name, subscription.filter, /*is_repeat=*/true);
+    context_.lists.VisitRoute(session, subscription.text, [this](const RouteKey& route) {
+      context_.ReportRoute(route, /*is_repeat=*/true);
+    });
     if (replay && options.retain_handling != session::RetainHandling::kDoNotSend) {
       LiveHold::Begin(session);
     }

@@ -1,5 +1,6 @@
 #include "broker/store/leader/subscriber_lists.h"
 
+#include "broker/session/route/route_template.h"
 #include "storage/base/check.h"
 
 namespace tern::replica {
@@ -39,14 +40,7 @@ bool SubscriberLists::Add(LedSession& session, std::string_view text,
                           std::uint32_t in_log) {
   const auto [share_name, filter] = SplitSubscription(text);
   const Subscriber subscriber{&session, options};
-  if (share_name.empty()) {
-    const auto placed = index_.Apply(routing::Change::Add(filter, self_));
-    if (placed.status != routing::ChangeStatus::kDone) return false;
-    const auto added = subscribers_.Add(placed.slot, placed.birth, subscriber);
-    session.subscriptions.Insert(text, {placed.slot, added.position, in_log});
-    if (added.first) callbacks_.on_change(share_name, filter);
-    return true;
-  }
+  if (share_name.empty()) return AddFilter(subscriber, filter, in_log);
   // The index answers with the slot; the counts are right when the member stands in the list.
   const auto placed = index_.Apply(routing::Change::Shared(share_name, filter, self_, 1, 1));
   if (placed.status != routing::ChangeStatus::kDone) return false;
@@ -56,6 +50,70 @@ bool SubscriberLists::Add(LedSession& session, std::string_view text,
   scopes_.Set(placed.slot, &session, callbacks_.make_scope(session, filter), connected);
   Announce(share_name, filter, placed.slot);
   return true;
+}
+
+std::optional<SubscriberLists::TemplateKey> SubscriberLists::MakeTemplateKey(
+    const LedSession& session, std::string_view filter) {
+  auto made = session::MakeTemplate(filter, session.client.id.view());
+  if (!made) return std::nullopt;
+  return TemplateKey(std::move(made->filter), made->id_level);
+}
+
+bool SubscriberLists::AddFilter(const Subscriber& subscriber, std::string_view filter,
+                                std::uint32_t in_log) {
+  const routing::Destination covered = session::TagAsCovered(self_);
+  const std::optional<TemplateKey> key = MakeTemplateKey(*subscriber.session, filter);
+  const bool is_covered = key && EnterTemplate(*key);
+  const auto placed = index_.Apply(routing::Change::Add(filter, is_covered ? covered : self_));
+  if (placed.status != routing::ChangeStatus::kDone) {
+    if (key) LeaveTemplate(*key);
+    return false;
+  }
+  const auto added = subscribers_.Add(placed.slot, placed.birth, subscriber);
+  subscriber.session->subscriptions.Insert(filter, {placed.slot, added.position, in_log});
+  if (added.first) {
+    if (!is_covered) callbacks_.on_change({{}, filter});
+  } else if (is_covered || added.position == 1) {
+    // Several subscribers need a route for the filter. It stays in the index throughout.
+    index_.Apply(routing::Change::Add(filter, self_));
+    if (index_.Apply(routing::Change::Remove(filter, covered)).status ==
+        routing::ChangeStatus::kDone) {
+      callbacks_.on_change({{}, filter});
+    }
+  }
+  return true;
+}
+
+bool SubscriberLists::EnterTemplate(const TemplateKey& key) {
+  TemplateUse& use = templates_[key];
+  ++use.subscriptions;
+  if (use.is_advertised || !callbacks_.needs_template(use.subscriptions)) return use.is_advertised;
+  const auto& [filter, id_level] = key;
+  const auto add = routing::Change::Add(filter, session::TagAsTemplate(self_, id_level, shards_));
+  use.is_advertised = index_.Apply(add).status == routing::ChangeStatus::kDone;
+  if (use.is_advertised) callbacks_.on_change({{}, filter, id_level});
+  return use.is_advertised;
+}
+
+void SubscriberLists::LeaveTemplate(const TemplateKey& key) {
+  const auto use = templates_.find(key);
+  TERN_CHECK(use != templates_.end(), "a subscription is counted for its template");
+  if (--use->second.subscriptions != 0) return;
+  const bool is_advertised = use->second.is_advertised;
+  templates_.erase(use);
+  if (!is_advertised) return;
+  const auto& [filter, id_level] = key;
+  index_.Apply(routing::Change::Remove(filter, session::TagAsTemplate(self_, id_level, shards_)));
+  callbacks_.on_change({{}, filter, id_level});
+}
+
+void SubscriberLists::VisitRoute(const LedSession& session, std::string_view text,
+                                 const RouteCallback& visit) const {
+  const auto [share_name, filter] = SplitSubscription(text);
+  if (const auto key = share_name.empty() ? MakeTemplateKey(session, filter) : std::nullopt) {
+    if (templates_.at(*key).is_advertised) return visit({{}, key->first, key->second});
+  }
+  visit({share_name, filter});
 }
 
 void SubscriberLists::SetOptions(std::string_view text, const LedSubscription& subscription,
@@ -82,7 +140,7 @@ void SubscriberLists::Unlink(const LedSession& session, std::string_view text,
                              const LedSubscription& subscription) {
   const auto [share_name, filter] = SplitSubscription(text);
   if (!share_name.empty()) {
-    callbacks_.before_removal(share_name, filter);
+    callbacks_.before_removal({share_name, filter});
     const routing::MemberCounts counts =
         members_.Remove(subscription.slot, subscription.position, UpdateMemberPosition);
     if (counts.total == 0) groups_.erase(subscription.slot.raw());
@@ -94,11 +152,18 @@ void SubscriberLists::Unlink(const LedSession& session, std::string_view text,
   const auto update_position = [text](Subscriber& moved, std::uint32_t position) {
     GetSubscription(*moved.session, text).position = position;
   };
+  const std::optional<TemplateKey> key = MakeTemplateKey(session, filter);
+  const bool has_template = key && templates_.at(*key).is_advertised;
+  if (has_template) callbacks_.before_removal({{}, key->first, key->second});
   if (subscribers_.Remove(subscription.slot, subscription.position, update_position)) {
-    callbacks_.before_removal(share_name, filter);
-    index_.Apply(routing::Change::Remove(filter, self_));
-    callbacks_.on_change(share_name, filter);
+    const auto uncover = routing::Change::Remove(filter, session::TagAsCovered(self_));
+    if (!has_template || index_.Apply(uncover).status != routing::ChangeStatus::kDone) {
+      callbacks_.before_removal({{}, filter});
+      index_.Apply(routing::Change::Remove(filter, self_));
+      callbacks_.on_change({{}, filter});
+    }
   }
+  if (key) LeaveTemplate(*key);
 }
 
 void SubscriberLists::SetConnected(LedSession& session, bool connected) {
@@ -144,7 +209,7 @@ void SubscriberLists::Announce(std::string_view share_name, std::string_view fil
   const routing::MemberCounts counts = members_.Counts(group);
   index_.Apply(routing::Change::Shared(share_name, filter, self_, counts.connected, counts.total,
                                        scopes_.Encode(group)));
-  callbacks_.on_change(share_name, filter);
+  callbacks_.on_change({share_name, filter});
 }
 
 session::Subscription ParseSubscription(std::string_view text) {

@@ -23,6 +23,7 @@ struct Waiter {
   OutboxSender* outbox = nullptr;         // of a shard
   std::uint64_t item = 0;                 // of that outbox
   session::RetainedVersion version = {};  // of the item's retained value
+  bool is_matched = true;
 };
 
 class Waiters {
@@ -46,6 +47,7 @@ class Waiters {
     slot.waiter.outbox = outbox;
     slot.waiter.item = item;
     slot.waiter.version = {};
+    slot.waiter.is_matched = true;
     slot.awaited = 1;  // so that it cannot complete while entries are being added
     return number;
   }
@@ -54,6 +56,9 @@ class Waiters {
   }
   void SetVersion(std::uint32_t number, const session::RetainedVersion& version) {
     if (number != kNobody) slots_[number].waiter.version = version;
+  }
+  void SetUnmatched(std::uint32_t number) {
+    if (number != kNobody) slots_[number].waiter.is_matched = false;
   }
   // Good for a number that has not arrived.
   [[nodiscard]] const Waiter& Get(std::uint32_t number) const { return slots_[number].waiter; }

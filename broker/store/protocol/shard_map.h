@@ -8,23 +8,12 @@
 #include <cstdint>
 #include <string_view>
 
+#include "broker/routing/shard_hash.h"
+
 namespace tern::replica {
 
-// FNV-1a with MurmurHash3's finalizer, because FNV leaves the upper bits of short texts poor.
-[[nodiscard]] constexpr std::uint64_t HashText(std::string_view text) {
-  std::uint64_t hash = 0xCBF29CE484222325U;
-  for (const char c : text) {
-    hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001B3U;
-  }
-  hash = (hash ^ (hash >> 33)) * 0xFF51AFD7ED558CCDU;
-  hash = (hash ^ (hash >> 33)) * 0xC4CEB9FE1A85EC53U;
-  return hash ^ (hash >> 33);
-}
-
-// In [0, shards).
-[[nodiscard]] constexpr std::uint32_t ShardOf(std::string_view text, std::uint32_t shards) {
-  return static_cast<std::uint32_t>(((HashText(text) >> 32) * shards) >> 32);
-}
+using routing::HashText;
+using routing::ShardOf;
 
 // Stands for a verified user name in 8 bytes; 0 for an anonymous client.
 [[nodiscard]] constexpr std::uint64_t HashUserName(std::string_view user_name) {

@@ -1,6 +1,7 @@
 #include "broker/store/routes/peer_records.h"
 
 #include "broker/mqtt/topic.h"
+#include "broker/session/route/route_template.h"
 #include "broker/session/subscribe/member_scopes.h"
 #include "broker/store/body/operation_writer.h"
 #include "broker/store/state/floor_fields.h"
@@ -15,6 +16,7 @@ enum class PeerOperation : std::uint8_t {
   kMessage = 4,
   kItem = 5,
   kScopedRoute = 6,
+  kTemplate = 7,
 };
 
 constexpr std::uint8_t kNodeOwner = 1;
@@ -57,6 +59,7 @@ bool IsValidRoute(const Route& route) {
 }
 
 PeerOperation GetRouteOperation(const Route& route) {
+  if (route.id_level != 0) return PeerOperation::kTemplate;
   return route.scopes.empty() ? PeerOperation::kRoute : PeerOperation::kScopedRoute;
 }
 
@@ -74,6 +77,11 @@ void DecodeRouteOperation(PeerOperation kind, FieldReader& in, PeerRecordHandler
     route.connected = in.Get<std::uint32_t>();
     route.total = in.Get<std::uint32_t>();
     if (kind == PeerOperation::kScopedRoute) route.scopes = AsText(in.GetBytes());
+    if (kind == PeerOperation::kTemplate) {
+      route.id_level = in.Get<std::uint8_t>();
+      in.Demand(owner.is_shard() && route.share.empty() &&
+                session::IsValidTemplate(route.filter, route.id_level));
+    }
     in.Demand(kind == GetRouteOperation(route) && IsValidRoute(route));
     if (in.ok()) handler.OnRoute(owner, route);
   }
@@ -118,6 +126,7 @@ void EncodeRoute(FieldWriter& out, RouteOwner owner, const Route& route) {
   out.Put(route.connected);
   out.Put(route.total);
   if (!route.scopes.empty()) out.PutBytes(AsBytes(route.scopes));
+  if (route.id_level != 0) out.Put(route.id_level);
 }
 
 void EncodeRoutesEnd(FieldWriter& out, RouteOwner owner) {

@@ -11,6 +11,7 @@
 #include "broker/mqtt/message.h"
 #include "broker/session/store.h"
 #include "broker/store/body/body_receiver.h"
+#include "broker/store/protocol/route_key.h"
 #include "broker/store/state/entry.h"
 #include "storage/base/fields.h"
 
@@ -38,6 +39,7 @@ struct Route {
   std::uint32_t connected = 0;  // members of the group
   std::uint32_t total = 0;      // likewise, or 1 for a filter; 0 withdraws the route
   std::string scopes = {};      // see routing::SharedDestination; from cluster format 12 on
+  std::uint8_t id_level = 0;    // see RouteKey; from cluster format 13 on
 };
 
 // What precedes a message for another node's ephemeral clients.

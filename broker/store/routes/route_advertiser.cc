@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "broker/session/route/route_template.h"
 #include "broker/session/store.h"
 #include "broker/store/protocol/slice.h"
 
@@ -15,18 +16,20 @@ constexpr int kScanStepsPerSlice = 16;
 // How long peers wait for one that has not acknowledged their last slice.
 constexpr std::uint64_t kSharedScanWaitMs = 100;
 
-// Nothing for the routes of other nodes, and for catch-alls.
+// Nothing for the routes of other nodes, for catch-alls, and for filters that a template covers.
 std::optional<RouteOwner> GetLocalOwner(routing::Destination destination) {
   if (destination.kind() == routing::Destination::Kind::kReactor) return RouteOwner::Node();
-  const std::uint32_t shard = session::SectionOf(destination);
-  if (destination != session::DestinationOf(shard, session::SectionName::kSelf))
+  if (session::IsCovered(destination)) return std::nullopt;
+  const std::uint32_t shard = session::SectionOf(session::RemoveTag(destination));
+  if (session::RemoveTag(destination) != session::DestinationOf(shard, session::SectionName::kSelf))
     return std::nullopt;
   return RouteOwner::Shard(shard);
 }
 
 void CountSubscribers(const routing::EnumeratedFilter& filter, RouteOwner owner, Route& route) {
   for (const routing::Destination destination : filter.destinations) {
-    if (GetLocalOwner(destination) == owner) route.total = 1;
+    if (GetLocalOwner(destination) == owner && session::GetIdLevel(destination) == route.id_level)
+      route.total = 1;
   }
   for (const routing::SharedDestination& members : filter.group) {
     if (GetLocalOwner(members.destination) != owner) continue;
@@ -36,14 +39,18 @@ void CountSubscribers(const routing::EnumeratedFilter& filter, RouteOwner owner,
   }
 }
 
-bool HasRoutes(const routing::Index& index, RouteOwner owner) {
+bool HasRoutes(const routing::Index& index, RouteOwner owner, std::uint32_t shards) {
   using routing::Destination;
   if (!owner.is_shard()) {
     return index.CountEntries(Destination::Reactor(0),
                               Destination::Reactor(Destination::kMaxNumber)) != 0;
   }
   const Destination shard = session::DestinationOf(owner.shard(), session::SectionName::kSelf);
-  return index.CountEntries(shard, shard) != 0;
+  for (std::uint8_t id_level = 0; id_level <= session::kTemplateLevelsMax; ++id_level) {
+    const Destination tagged = session::TagAsTemplate(shard, id_level, shards);
+    if (index.CountEntries(tagged, tagged) != 0) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -84,9 +91,11 @@ bool RouteAdvertiser::IsLocal(RouteOwner owner) const {
 
 void RouteAdvertiser::BeginFullSet(Peer& peer, RouteOwner owner, std::uint64_t term) const {
   EncodeRoutesBegin(peer.stream.out(), owner, term);
+  peer.last_route = peer.stream.last();
   if (peer.unfinished.empty()) peer.scan.Rewind();
   // A route that is added from now on is advertised as a change.
-  peer.unfinished[owner] = HasRoutes(index_, owner) ? peer.scan.GetLapEnd() : peer.scan.position();
+  peer.unfinished[owner] =
+      HasRoutes(index_, owner, table_.shards()) ? peer.scan.GetLapEnd() : peer.scan.position();
 }
 
 bool RouteAdvertiser::Peer::NeedsScan() const {
@@ -157,12 +166,14 @@ void RouteAdvertiser::EndFullSets(Peer& peer) const {
     } else {
       peer.stream.EndNodeRoutes();
     }
+    peer.last_route = peer.stream.last();
     return true;
   });
 }
 
 void RouteAdvertiser::WriteRoute(Peer& peer, RouteOwner owner, const Route& route) {
   EncodeRoute(peer.stream.out(), owner, route);
+  peer.last_route = peer.stream.last();
   peer.stream.Operation();
   routes_sent_.Add();
 }
@@ -174,9 +185,9 @@ std::size_t RouteAdvertiser::WriteUnfinishedRoutes(std::span<Peer* const> peers,
   std::optional<RouteOwner> previous;  // Destinations are sorted, so all reactors are in a row.
   const auto write = [&](routing::Destination destination) {
     const std::optional<RouteOwner> owner = GetLocalOwner(destination);
-    if (!owner || std::exchange(previous, owner) == owner) return;
+    if (!owner || (std::exchange(previous, owner) == owner && !owner->is_shard())) return;
     if (!owners.contains(*owner) || !IsLocal(*owner)) return;
-    Route route{filter.share, filter.filter};
+    Route route{filter.share, filter.filter, 0, 0, {}, session::GetIdLevel(destination)};
     CountSubscribers(filter, *owner, route);
     for (Peer* peer : peers) {
       if (peer->unfinished.contains(*owner)) WriteRoute(*peer, *owner, route);
@@ -188,30 +199,27 @@ std::size_t RouteAdvertiser::WriteUnfinishedRoutes(std::span<Peer* const> peers,
   return written;
 }
 
-Route RouteAdvertiser::LookUpRoute(RouteOwner owner, std::string_view share,
-                                   std::string_view filter) const {
-  Route route{share, filter};
-  index_.Look(share, filter, [&route, owner](const routing::EnumeratedFilter& found) {
+Route RouteAdvertiser::LookUpRoute(RouteOwner owner, const RouteKey& key) const {
+  Route route{key.share, key.filter, 0, 0, {}, key.id_level};
+  index_.Look(key.share, key.filter, [&route, owner](const routing::EnumeratedFilter& found) {
     CountSubscribers(found, owner, route);
   });
   return route;
 }
 
-void RouteAdvertiser::AdvertiseChange(RouteOwner owner, std::string_view share,
-                                      std::string_view filter) {
+void RouteAdvertiser::AdvertiseChange(RouteOwner owner, const RouteKey& key) {
   if (peers_.empty()) return;
-  const Route route = LookUpRoute(owner, share, filter);
+  const Route route = LookUpRoute(owner, key);
   if (!IsLocal(owner)) return;
   for (auto& [node, peer] : peers_) WriteRoute(peer, owner, route);
 }
 
-void RouteAdvertiser::RepeatRoute(std::uint32_t shard, std::string_view share,
-                                  std::string_view filter) {
+void RouteAdvertiser::RepeatRoute(std::uint32_t shard, const RouteKey& key) {
   const RouteOwner owner = RouteOwner::Shard(shard);
   std::optional<Route> route;
   for (auto& [node, peer] : peers_) {
     if (!peer.unfinished.contains(owner)) continue;
-    if (!route) route = LookUpRoute(owner, share, filter);
+    if (!route) route = LookUpRoute(owner, key);
     if (IsLocal(owner)) WriteRoute(peer, owner, *route);
   }
 }
@@ -219,13 +227,11 @@ void RouteAdvertiser::RepeatRoute(std::uint32_t shard, std::string_view share,
 void RouteAdvertiser::AwaitRoutes(std::function<void()> done) {
   Barrier barrier{now_ms_, {}, std::move(done)};
   for (auto& [node, peer] : peers_) {
-    PeerStream& stream = peer.stream;
-    if (stream.answered() >= stream.last()) continue;
-    stream.RequestAcknowledgement();
+    if (peer.stream.answered() >= peer.last_route) continue;
     if (peer.IsAwaited()) {
-      barrier.receipts.push_back({node, stream.epoch(), stream.last()});
+      barrier.receipts.push_back({node, peer.stream.epoch(), peer.last_route});
     } else {
-      peer.last_skipped = stream.last();
+      peer.last_skipped = peer.last_route;
     }
   }
   if (barriers_.empty() && barrier.receipts.empty()) return barrier.done();

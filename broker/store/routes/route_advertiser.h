@@ -48,12 +48,12 @@ class RouteAdvertiser {
   void BecomeLeader(std::uint32_t shard, std::uint64_t term, std::uint64_t step_downs);
 
   // Does nothing for a shard that is not led here.
-  void AdvertiseChange(RouteOwner owner, std::string_view share, std::string_view filter);
+  void AdvertiseChange(RouteOwner owner, const RouteKey& key);
   // For each durable SUBSCRIBE. The leader before may have logged the filter and died before it
   // advertised it, so a peer that does not have the full set yet gets it now.
-  void RepeatRoute(std::uint32_t shard, std::string_view share, std::string_view filter);
+  void RepeatRoute(std::uint32_t shard, const RouteKey& key);
   // Calls `done`, perhaps at once, when every peer that may accept a publish has acknowledged
-  // everything written so far.
+  // all routes written so far.
   void AwaitRoutes(std::function<void()> done);
 
   // Once per turn, before the streams are flushed.
@@ -85,6 +85,7 @@ class RouteAdvertiser {
     std::map<RouteOwner, IndexScan::Position> unfinished;  // full sets, and where each ends
     std::uint64_t last_slice = 0;                          // a record number
     std::uint64_t last_slice_ms = 0;
+    std::uint64_t last_route = 0;    // the last record with a route, or the begin or end of a set
     std::uint64_t last_skipped = 0;  // the last record that a barrier did not wait for
   };
   struct Barrier {
@@ -109,8 +110,7 @@ class RouteAdvertiser {
                                     const std::set<RouteOwner>& owners,
                                     const routing::EnumeratedFilter& filter);
   void WriteRoute(Peer& peer, RouteOwner owner, const Route& route);
-  [[nodiscard]] Route LookUpRoute(RouteOwner owner, std::string_view share,
-                                  std::string_view filter) const;
+  [[nodiscard]] Route LookUpRoute(RouteOwner owner, const RouteKey& key) const;
   // Drops the receipts that are settled; true if none is left.
   bool SettleReceipts(Barrier& barrier) const;
 

@@ -79,13 +79,13 @@ class RouteExchange final : private wire::Taker {
     advertiser_.BecomeLeader(shard, term, step_downs);
   }
   void RouteChanged(std::string_view share, std::string_view filter) {
-    advertiser_.AdvertiseChange(RouteOwner::Node(), share, filter);
+    advertiser_.AdvertiseChange(RouteOwner::Node(), {share, filter});
   }
-  void StoreRouteChanged(std::uint32_t shard, std::string_view share, std::string_view filter) {
-    advertiser_.AdvertiseChange(RouteOwner::Shard(shard), share, filter);
+  void StoreRouteChanged(std::uint32_t shard, const RouteKey& key) {
+    advertiser_.AdvertiseChange(RouteOwner::Shard(shard), key);
   }
-  void RepeatRoute(std::uint32_t shard, std::string_view share, std::string_view filter) {
-    advertiser_.RepeatRoute(shard, share, filter);
+  void RepeatRoute(std::uint32_t shard, const RouteKey& key) {
+    advertiser_.RepeatRoute(shard, key);
   }
   void Await(std::function<void()> done) { advertiser_.AwaitRoutes(std::move(done)); }
   [[nodiscard]] const Histogram& barrier_seconds() const { return advertiser_.barrier_seconds(); }

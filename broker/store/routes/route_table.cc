@@ -6,14 +6,11 @@
 #include <utility>
 
 #include "broker/routing/dollar_filter.h"
+#include "broker/session/route/route_template.h"
 #include "broker/session/store.h"
 
 namespace tern::replica {
 namespace {
-
-routing::Destination RemoteLeaderOf(std::uint32_t shard) {
-  return session::DestinationOf(shard, session::SectionName::kElsewhere);
-}
 
 std::optional<routing::SharedDestination> FindMembers(const routing::Index& index,
                                                       std::string_view share,
@@ -85,7 +82,7 @@ bool RouteTable::BecomeLeader(std::uint32_t shard, std::uint64_t term, std::uint
   if (term < shards_[shard].term) return true;  // This node is deposed already.
   shards_[shard].term = term;
   shards_[shard].is_led_here = true;
-  old_routes_.Cancel(RemoteLeaderOf(shard));
+  ForEachDestination(shard, &OldRoutes::Cancel);
   MarkComplete(shard);
   return true;
 }
@@ -96,11 +93,11 @@ void RouteTable::StepDown(std::uint32_t shard) {
   if (shards_[shard].is_led_here) MarkIncomplete(shard);
 }
 
-void RouteTable::KeepOwnRoute(std::uint32_t shard, std::string_view share,
-                              std::string_view filter) {
+void RouteTable::KeepOwnRoute(std::uint32_t shard, const RouteKey& key) {
+  const auto& [share, filter, id_level] = key;
   const std::scoped_lock lock(mutex_);
   if (shard >= shards_.size() || shards_[shard].is_complete || !shards_[shard].is_kept) return;
-  if (share.empty()) return AddUnmarkedRoute(shard, {share, filter, 0, 1});
+  if (share.empty()) return AddUnmarkedRoute(shard, {share, filter, 0, 1, {}, id_level});
   const auto members = FindMembers(index_, share, filter,
                                    session::DestinationOf(shard, session::SectionName::kSelf));
   if (members)
@@ -124,7 +121,7 @@ void RouteTable::ReceiveRoute(NodeNumber node, RouteOwner owner, const Route& ro
   if (!owner.is_shard()) return ApplyRoute(routing::Destination::Node(node.raw()), route);
   const std::uint32_t shard = owner.shard();
   if (shard >= shards_.size()) return;
-  if (IsNewestLeader(node, shard)) return ApplyRoute(RemoteLeaderOf(shard), route);
+  if (IsNewestLeader(node, shard)) return ApplyRoute(GetRemoteLeader(shard, route.id_level), route);
   // A complete set of routes includes all that a deposed leader could commit.
   if (route.total != 0 && !shards_[shard].is_complete) AddUnmarkedRoute(shard, route);
 }
@@ -142,9 +139,21 @@ bool RouteTable::IsNewestLeader(NodeNumber node, std::uint32_t shard) const {
   return term != peer->second.terms.end() && term->second == shards_[shard].term;
 }
 
+routing::Destination RouteTable::GetRemoteLeader(std::uint32_t shard, std::uint8_t id_level) const {
+  return session::TagAsTemplate(session::DestinationOf(shard, session::SectionName::kElsewhere),
+                                id_level, shards());
+}
+
+void RouteTable::ForEachDestination(std::uint32_t shard,
+                                    void (OldRoutes::*action)(routing::Destination)) {
+  for (std::uint8_t id_level = 0; id_level <= session::kTemplateLevelsMax; ++id_level) {
+    (old_routes_.*action)(GetRemoteLeader(shard, id_level));
+  }
+}
+
 void RouteTable::MarkComplete(std::uint32_t shard) {
   shards_[shard].is_complete = shards_[shard].is_kept = true;
-  old_routes_.StartSweep(RemoteLeaderOf(shard));
+  ForEachDestination(shard, &OldRoutes::StartSweep);
   is_sweeping_ = true;
   UpdateCatchAll(shard);
 }
@@ -152,7 +161,7 @@ void RouteTable::MarkComplete(std::uint32_t shard) {
 void RouteTable::MarkIncomplete(std::uint32_t shard) {
   ShardState& state = shards_[shard];
   state.is_complete = state.is_led_here = false;
-  old_routes_.StartMarking(RemoteLeaderOf(shard));
+  ForEachDestination(shard, &OldRoutes::StartMarking);
   UpdateCatchAll(shard);
 }
 
@@ -180,7 +189,7 @@ void RouteTable::ApplyRoute(routing::Destination destination, const Route& route
 }
 
 void RouteTable::AddUnmarkedRoute(std::uint32_t shard, const Route& route) {
-  const routing::Destination destination = RemoteLeaderOf(shard);
+  const routing::Destination destination = GetRemoteLeader(shard, route.id_level);
   if (route.share.empty()) {
     index_.Apply(routing::Change::Add(route.filter, destination));
   } else if (!FindMembers(index_, route.share, route.filter, destination)) {

@@ -37,6 +37,7 @@ class RouteTable {
   // From now on every SUBACK waits for this node.
   void MarkSelfUp();
 
+  [[nodiscard]] std::uint32_t shards() const { return static_cast<std::uint32_t>(shards_.size()); }
   void RemovePeer(NodeNumber node);
   [[nodiscard]] bool has_catch_all() const { return catch_all_count_ != 0; }
   // Whether a match with this stamp preceded the removal of the shard's catch-all.
@@ -53,7 +54,7 @@ class RouteTable {
     return shards_[shard].step_downs;
   }
   // This subscription of a shard that is or was led here is about to leave the index (rule 3).
-  void KeepOwnRoute(std::uint32_t shard, std::string_view share, std::string_view filter);
+  void KeepOwnRoute(std::uint32_t shard, const RouteKey& key);
 
   // What a peer advertises. Shards that this node does not have are ignored. ReceiveBegin() returns
   // true if the peer is the newest known leader of a shard.
@@ -80,6 +81,10 @@ class RouteTable {
   };
 
   [[nodiscard]] bool IsNewestLeader(NodeNumber node, std::uint32_t shard) const;
+  [[nodiscard]] routing::Destination GetRemoteLeader(std::uint32_t shard,
+                                                     std::uint8_t id_level) const;
+  // For the shard's filters, and for its templates of each level.
+  void ForEachDestination(std::uint32_t shard, void (OldRoutes::*action)(routing::Destination));
   void MarkComplete(std::uint32_t shard);
   void MarkIncomplete(std::uint32_t shard);
   void UpdateCatchAll(std::uint32_t shard);

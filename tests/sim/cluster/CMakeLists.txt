@@ -19,6 +19,7 @@ tern_test(store_workers LIBS cluster_sim_lib SOURCES workers_test.cc LABELS tsan
 
 # Each schedule is noticed without its repairs. A sanitizer would see nothing here that it does not see above.
 if(NOT TERN_SANITIZE)
+  target_sources(cluster_sim_test PRIVATE fleet_work_test.cc)
   add_test(NAME cluster_sim.unrepaired COMMAND cluster_sim --unrepaired)
   set_tests_properties(cluster_sim.unrepaired PROPERTIES LABELS "unit;long" TIMEOUT 300)
   add_test(NAME cluster_sim.brief COMMAND cluster_sim --brief --seeds 1 100)

@@ -20,6 +20,8 @@ class Actor final : public mqtt::Client {
   void AnswersWithin(Micros delay) { ack_delay_ = delay; }
 
   void Wants(const std::string& filter, int qos = 2);
+  // While it is connected.
+  void Withdraws(const std::string& filter) { Unsubscribe(filter); }
   // As soon as it is connected. What was said is in the socket when this returns.
   void Says(const std::string& topic, int qos, bool retain = false);
   // The retained message of the topic, with QoS 1.

@@ -16,6 +16,7 @@
 //   --streams: any of these with a stream, queues and their consumers; not with --upgrading
 //   --retention: what --streams adds to every third seed: low limits, an operator, jumping clocks
 //   --tenants: the same clients in two tenants and globally; not with --streams or --upgrading
+//   --templates: any of these with devices whose filters become route templates
 //   --few-shards: at most 4 shards, which makes a wide run faster
 //   --upgrading: in mid-run all nodes are killed, and convert the data of an older release
 //   --rolling: one node after the other restarts with the newest format
@@ -45,6 +46,7 @@ namespace tern::sim::cluster {
 namespace {
 
 bool upgrading = false;
+bool has_templates = false;
 bool workers = false;
 bool threads = false;
 Plan (*draw)(std::uint64_t) = &Plan::Draw;
@@ -61,6 +63,7 @@ Plan PlanOf(std::uint64_t seed, Fault fault) {
   Plan plan = needs_bridge ? Plan::DrawBridged(seed) : draw(seed);
   if (wide) plan = Widen(plan);
   if (has_few_shards) plan = LimitShards(plan);
+  if (has_templates) plan.cast |= tern::sim::mqtt::kCastOfDevices;
   if (is_rolling) plan = AddRollingUpgrade(plan);
   plan.fault = fault;
   if (workers) plan = AddWorkers(plan, threads);
@@ -159,6 +162,8 @@ int Main(int argc, char** argv) {
     } else if (word == "--workers" || word == "--threads") {
       workers = true;
       threads = word == "--threads";
+    } else if (word == "--templates") {
+      has_templates = true;
     } else if (word == "--upgrading") {
       upgrading = true;
     } else if (word == "--brief") {

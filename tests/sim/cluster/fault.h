@@ -83,6 +83,7 @@ enum class Fault : std::uint8_t {
   kRoutesDropped,      // a node that steps down forgets the routes of its own subscriptions
   kOldRoutesIgnored,   // a node ignores a deposed leader's routes once it has heard of the next one
   kOnlyNewRoutesSent,  // a SUBACK does not repeat a route that the leader has already
+  kOnlyTemplatesSent,  // a filter that a second client subscribes to gets no route
   kOutboxWithoutLease,  // outboxes are published whatever has become of their node's lease
   // Merged scans of retained messages.
   kScanNotRepeated,  // a set's new leader is not asked for the page that the old one owed
@@ -107,7 +108,7 @@ enum class Fault : std::uint8_t {
 inline constexpr Fault kFirstPlacementFault = Fault::kNoRepair;
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 73> kFaultNames = {
+inline constexpr std::array<std::string_view, 74> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -169,6 +170,7 @@ inline constexpr std::array<std::string_view, 73> kFaultNames = {
     "routes-dropped",
     "old-routes-ignored",
     "only-new-routes-sent",
+    "only-templates-sent",
     "outbox-without-lease",
     "scan-not-repeated",
     "retained-unordered",

@@ -101,6 +101,11 @@ replica::ClusterEnvironment ReplaceLease(const replica::ClusterEnvironment& real
           real.placement};
 }
 
+// Fault::kOnlyTemplatesSent.
+void DropPlainRoutes(replica::LeaderOutput& output) {
+  std::erase_if(output.route_changes, [](const auto& change) { return change.id_level == 0; });
+}
+
 // Fault::kOnlyNewRoutesSent.
 void DropRepeatedRoutes(replica::LeaderOutput& output) {
   std::erase_if(output.route_changes, [](const auto& change) { return change.is_repeat; });
@@ -178,9 +183,11 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   environment.on_left = [this] {
     if (!gone_) disk_.left = left_ = true;
   };
-  replica::StoreOptions store{
-      {.seed = rng_.Next(), .slice_items = options_.slice_items, .bodies = options_.stored_bodies},
-      options_.queue_memory};
+  replica::StoreOptions store{{.seed = rng_.Next(),
+                               .slice_items = options_.slice_items,
+                               .bodies = options_.stored_bodies,
+                               .routes_before_template = options_.routes_before_template},
+                              options_.queue_memory};
   if (options_.has_jumping_clock) {
     store.leader.wall_offset_ms = &ReadWallOffsetMs;
     store.leader.read_wall_us = &ReadWallClockUs;
@@ -201,6 +208,7 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
     if (Lacks(Fault::kRoutesDropped)) each->node().before_route_removal = nullptr;
     if (Lacks(Fault::kOnlyNewRoutesSent))
       each->shard_environment().edit_output = &DropRepeatedRoutes;
+    if (Lacks(Fault::kOnlyTemplatesSent)) each->shard_environment().edit_output = &DropPlainRoutes;
   }
   if (options_.streams.revision != 0) store_->shared().catalog_source.Publish(options_.streams);
   if (options_.has_tenants) {

@@ -81,6 +81,7 @@ struct NodeOptions {
   std::uint8_t replication_factor = 0;  // 0: the number of nodes in its bootstrap record
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;
+  std::uint32_t routes_before_template = replica::LeaderOptions().routes_before_template;
   replica::PacingOptions pacing;
   std::uint32_t loops_min = 1;  // shard loops; their number is drawn at each start
   std::uint32_t loops_max = 1;
@@ -174,6 +175,9 @@ class Node {
     return store_->shared().ledger.Read(tenant);
   }
   [[nodiscard]] const replica::ShardLoops& store() const { return *store_; }
+  [[nodiscard]] const replica::RouteExchange& routes() const {
+    return store_->first().store().routes();
+  }
   // Messages that reached a client of another tenant, and were dropped at the last moment.
   [[nodiscard]] std::uint64_t CountMisrouted() const;
   // How often its life was declared over while it ran.

@@ -46,6 +46,8 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.each.reactors = plan.reactors;
   options.each.queue_memory = plan.queue_memory;
   options.each.slice_items = plan.slice_items;
+  if ((plan.cast & mqtt::kCastOfDevices) != 0)
+    options.each.routes_before_template = plan.seed % 3 == 2 ? 1 : 0;
   options.each.body_limits = plan.body_limits;
   options.each.stored_bodies = plan.stored_bodies;
   options.each.checkpoint_ms = plan.checkpoint_ms;
@@ -501,6 +503,7 @@ std::string Describe(const Plan& plan) {
   }
   if (plan.has_workers) out += " loop-pauses";
   if (plan.slow_disks) out += " slow-disks";
+  if ((plan.cast & mqtt::kCastOfDevices) != 0) out += ", templates";
   if (plan.has_lasting_faults) out += ", lasting faults";
   if (plan.has_tenants) out += ", tenants";
   if (plan.is_rolling) out += ", rolling upgrade";

@@ -64,6 +64,19 @@ TEST(ClusterSimulation, RunsThatConvertOldDataKeepAllPromises) {
   }
 }
 
+TEST(ClusterSimulation, RunsWithRouteTemplatesKeepAllPromises) {
+  log::SetLevel(log::Level::kError);
+  for (std::uint64_t seed = 1; seed <= (kSanitized ? 2U : 20U); ++seed) {
+    Plan plan = Plan::DrawBrief(seed);
+    plan.cast |= mqtt::kCastOfDevices;
+    const auto verdicts = RunPlan(plan);
+    ASSERT_TRUE(verdicts.empty())
+        << Describe(plan) << "\n"
+        << verdicts.front().text
+        << "\nsee it with: cluster_sim --brief --templates --trace --log --seed " << seed;
+  }
+}
+
 TEST(ClusterSimulation, RunsWithChunkedBodiesKeepAllPromises) {
   log::SetLevel(log::Level::kError);
   RunSeeds(1, kSanitized ? 2 : 8, &Plan::DrawChunked);

@@ -20,6 +20,11 @@ void UseTinySlices(Nodes::Options& options) {
   options.each.slice_items = 1;
 }
 
+void UseTemplates(Nodes::Options& options) {
+  UseTinySlices(options);
+  options.each.routes_before_template = 0;
+}
+
 void SubscribeBallast(Scene& s, Place node) {
   Actor& ballast = s.Enter(s.NameInSubject("ballast"), node, Session::kDurable);
   for (int i = 0; i < kBallastFilters; ++i) {
@@ -185,6 +190,56 @@ void PlayElectionWithStaleRoutes(Scene& s) {
   s.Until("the repeated PUBLISH is acknowledged", [&] { return publisher.heard(); });
 }
 
+void TemplateIsWithdrawnAndReturns(Scene& s) {
+  Actor& leaving = s.Enter(s.NameInSubject("leaving"), s.leader(), Session::kDurable);
+  Actor& coming = s.Enter(s.NameInSubject("coming"), s.leader(), Session::kDurable);
+  Actor& publisher = s.Enter("publisher", s.other(0));
+  leaving.Wants("cmd/" + leaving.name(), 1);
+  s.Until("all are there", [&] { return leaving.subscribed() && coming.up() && publisher.up(); });
+  leaving.Withdraws("cmd/" + leaving.name());
+  s.Run(200 * kMillisecond);
+  s.Hold(s.leader(), s.other(0), LaneClass::kMessages);
+  coming.Wants("cmd/" + coming.name(), 1);
+  if (!s.Comes([&] { return coming.subscribed(); }, 4 * kSecond)) s.Release();
+  s.Until("the SUBACK has come", [&] { return coming.subscribed(); });
+  publisher.Says("cmd/" + coming.name(), 1);
+  s.Run(100 * kMillisecond);
+}
+
+// The back end is in the device's shard, and reads the topic after the device has left.
+void BackEndSharesDeviceFilter(Scene& s) {
+  Actor& device = s.Enter(s.NameInSubject("device"), s.other(1), Session::kDurable);
+  Actor& back_end = s.Enter(s.NameInSubject("back-end"), s.other(1), Session::kDurable);
+  Actor& publisher = s.Enter("publisher", s.other(0));
+  const std::string topic = "cmd/" + device.name();
+  device.Wants(topic, 1);
+  s.Until("all are there", [&] { return device.subscribed() && back_end.up() && publisher.up(); });
+  back_end.Wants(topic, 1);
+  s.Until("the SUBACK has come", [&] { return back_end.subscribed(); });
+  publisher.Says(topic, 1);
+  s.Until("both have it", [&] { return device.got() == 1 && back_end.got() == 1; });
+  device.Withdraws(topic);
+  s.Run(200 * kMillisecond);
+  publisher.Says(topic, 1);
+  s.Run(100 * kMillisecond);
+}
+
+void DeposedLeaderKeepsTemplate(Scene& s) {
+  Actor& device = s.Enter(s.NameInSubject("device"), s.other(0), Session::kDurable);
+  device.Wants("cmd/" + device.name(), 1);
+  Actor& publisher = s.Enter("publisher", s.leader());
+  s.Until("both are there", [&] { return device.subscribed() && publisher.up(); });
+  for (const std::size_t other : {0U, 1U}) {
+    s.Hold(s.leader(), s.other(other), LaneClass::kConfirm);
+    s.Hold(s.leader(), s.other(other), LaneClass::kAppend);
+    s.Hold(s.other(other), s.leader(), LaneClass::kMessages);
+  }
+  s.Until("it steps down", [&] { return !s.LeadsSubject(s.leader()); });
+  s.Expect(s.Serves(s.leader()), "it still has its lease");
+  publisher.Says("cmd/" + device.name(), 1);
+  s.Run(100 * kMillisecond);
+}
+
 }  // namespace
 
 std::vector<Scenario> RouteScenarios() {
@@ -201,6 +256,36 @@ std::vector<Scenario> RouteScenarios() {
        {{Fault::kOnlyNewRoutesSent, "G1 lost"}},
        SubackBeforeFullRouteSet,
        UseTinySlices},
+      {"template-from-deposed-leader",
+       "it arrives after the next leader has begun to advertise its routes",
+       3,
+       {{Fault::kOldRoutesIgnored, "G1 lost"}},
+       SubackFromDeposedLeader,
+       UseTemplates},
+      {"template-before-full-route-set",
+       "the new leader has the template from the log, and has not advertised it yet",
+       3,
+       {{Fault::kOnlyNewRoutesSent, "G1 lost"}},
+       SubackBeforeFullRouteSet,
+       UseTemplates},
+      {"template-returns",
+       "its last client has left, and the next one's SUBACK must wait for it again",
+       3,
+       {{Fault::kNoBarrier, "G1 lost"}},
+       TemplateIsWithdrawnAndReturns,
+       UseTemplates},
+      {"template-with-second-subscriber",
+       "a back end in the device's shard needs a route for the device's filter",
+       3,
+       {{Fault::kOnlyTemplatesSent, "G1 lost"}},
+       BackEndSharesDeviceFilter,
+       UseTemplates},
+      {"template-on-deposed-leader",
+       "it leads no more, and has not heard of the next leader's template",
+       3,
+       {{Fault::kRoutesDropped, "G1 lost"}},
+       DeposedLeaderKeepsTemplate,
+       UseTemplates},
       {"outbox-on-node-declared-down",
        "it still leads a shard whose will is due, and lacks a newer subscription",
        3,

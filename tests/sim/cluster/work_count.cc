@@ -24,6 +24,7 @@ constexpr std::size_t kPairsPerNode = 8;
 constexpr std::size_t kLoadRounds = 40;
 constexpr Micros kLoadRoundTime = 50 * kMillisecond;
 constexpr Micros kLoadTail = 500 * kMillisecond;  // for the last responses
+constexpr std::uint32_t kRoutesBeforeTemplate = 2;
 constexpr double kWorkRatioMax = 1.5;
 
 // No workload has live messages between nodes, so this stream carries only routes.
@@ -43,6 +44,7 @@ Nodes::Options MakeLoadOptions(std::uint32_t nodes) {
   options.frames_per_step = 100ULL * nodes * nodes;  // so that the network is no bottleneck
   options.each.replication_factor = 3;
   options.each.disk_turns = 1;
+  options.each.routes_before_template = kRoutesBeforeTemplate;
   options.each.queue_memory = 1U << 20U;
   return options;
 }
@@ -93,7 +95,51 @@ class LoadedCluster final : private Nodes {
     });
   }
 
+  FleetWork RunFleet() {
+    constexpr std::size_t kRounds = 8;
+    std::size_t number = 0;
+    const auto add_devices = [&](std::size_t rounds, bool is_durable) {
+      for (std::size_t round = 0; round < rounds; ++round) {
+        for (std::size_t each = 0; each < count() * kShardsPerNode; ++each, ++number) {
+          // No device is on the last node, which crashes.
+          Actor& device = AddClient("device", number, number % (count() - 1), is_durable);
+          device.Wants("command/" + device.name(), 1);
+        }
+        RunFor(kLoadRoundTime);
+      }
+      RunFor(kLoadTail);
+      RequireIdleClients("subscribing");
+    };
+    add_devices(kRoutesBeforeTemplate + 1, true);
+    return {kRounds * count() * kShardsPerNode, CountRouteWork([&] { add_devices(kRounds, true); }),
+            CountRouteWork([&] { add_devices(kRounds, false); }), CountRouteWork([&] {
+              Kill(count() - 1, 1000 * kSecond);
+              RunFor(8 * kSecond);
+            })};
+  }
+
  private:
+  // Leaves out the last node.
+  RouteWork CountRouteWork(const std::function<void()>& run) const {
+    const auto read = [this] {
+      RouteWork sum;
+      for (std::size_t node = 0; node + 1 < count(); ++node) {
+        const Work& traffic = traffic_.at(NameOf(node));
+        const replica::RouteExchange& routes = At(node)->routes();
+        sum.frames += traffic[kFrames] + traffic[kRouteFrames];
+        sum.route_frames += traffic[kRouteFrames];
+        sum.routes += routes.routes_sent().Value();
+        sum.scanned += routes.CountScanned();
+      }
+      return sum;
+    };
+    const RouteWork before = read();
+    run();
+    const RouteWork after = read();
+    return {after.frames - before.frames, after.route_frames - before.route_frames,
+            after.routes - before.routes, after.scanned - before.scanned};
+  }
+
   int Open(const std::string& client) override {
     return OpenAt(node_of_client_.at(client), client);
   }
@@ -243,6 +289,10 @@ std::vector<WorkloadResult> CountWork(std::uint32_t nodes) {
   LoadedCluster loaded(nodes);
   return {loaded.RunIdle(), loaded.RunDurablePublishes(), loaded.RunRetainedWrites(),
           loaded.RunConnects()};
+}
+
+FleetWork CountFleetWork(std::uint32_t nodes) {
+  return LoadedCluster(nodes).RunFleet();
 }
 
 bool ReportWork(std::span<const std::uint32_t> sizes) {

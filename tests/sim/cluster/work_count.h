@@ -35,6 +35,23 @@ struct WorkloadResult {
 // the same time.  Throws Unreached.
 [[nodiscard]] std::vector<WorkloadResult> CountWork(std::uint32_t nodes);
 
+// Summed over all nodes.
+struct RouteWork {
+  std::uint64_t frames = 0;  // of any kind
+  std::uint64_t route_frames = 0;
+  std::uint64_t routes = 0;   // sent
+  std::uint64_t scanned = 0;  // entries of the index
+};
+
+// Devices that each subscribe to `command/ID`, in the same cluster.
+struct FleetWork {
+  std::uint64_t devices = 0;  // of each kind
+  RouteWork durable;          // when the shards have their templates
+  RouteWork clean;
+  RouteWork crash;  // of a node, with both fleets
+};
+[[nodiscard]] FleetWork CountFleetWork(std::uint32_t nodes);
+
 // Prints a Markdown table with these cluster sizes. True if the busiest thread's requests and
 // entries stay within 1.5 times the mean, and within 1.5 times those of the first size.
 [[nodiscard]] bool ReportWork(std::span<const std::uint32_t> sizes);

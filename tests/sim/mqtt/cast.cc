@@ -313,6 +313,51 @@ class Speaker final : public Client {
   std::size_t said_ = 0;
 };
 
+// Subscribes to its own topic, calls when it has its SUBACK, and unsubscribes again.
+class Device final : public Subscriber {
+ public:
+  // `topic` is its own, or that of another device.
+  Device(Stage& stage, Rng rng, const std::string& name, std::string topic,
+         std::shared_ptr<Calls> calls, const Pace& pace)
+      : Subscriber(stage, rng, name, true, Habit::kStays, pace, {{topic, 1}}),
+        topic_(std::move(topic)),
+        calls_(std::move(calls)) {}
+
+ private:
+  void Act() override {
+    Subscriber::Act();
+    if (!Settled() || stage_.draining()) return;
+    const bool is_subscribed = filters_.contains(topic_);
+    if (!std::exchange(has_called_, true) || rng_.Chance(pace_.leave)) calls_->push_back(topic_);
+    if (!rng_.Chance(pace_.leave)) return;
+    is_subscribed ? Unsubscribe(topic_) : Subscribe(topic_, 1);
+    has_called_ = false;
+  }
+
+  const std::string topic_;
+  const std::shared_ptr<Calls> calls_;
+  bool has_called_ = false;
+};
+
+void AddDevices(Stage& stage, Rng& rng, const Pace& pace,
+                std::vector<std::unique_ptr<Client>>& cast) {
+  const auto calls = std::make_shared<Calls>();
+  for (int number = 0; number < 8; ++number) {
+    cast.push_back(std::make_unique<Device>(stage, rng.Fork(), "d" + std::to_string(number),
+                                            "d/d" + std::to_string(number % 6), calls, pace));
+  }
+  for (int speaker = 0; speaker < kSpeakers; ++speaker) {
+    cast.push_back(
+        std::make_unique<Speaker>(stage, rng.Fork(), "d-" + std::to_string(speaker), calls));
+  }
+  // Their IDs are levels of filters that others have too, with all QoS levels and retained values.
+  for (const char* name : {"0", "1"})
+    cast.push_back(std::make_unique<Toggler>(stage, rng.Fork(), name, pace));
+  cast.push_back(std::make_unique<Subscriber>(stage, rng.Fork(), "r", true,
+                                              Subscriber::Habit::kComesAndGoes, pace,
+                                              std::map<std::string, int>{{"r/#", 2}}));
+}
+
 constexpr std::string_view kKinds[kCastKinds] = {"ephemeral-publisher",
                                                  "come-and-go",
                                                  "away",
@@ -394,6 +439,7 @@ std::vector<std::unique_ptr<Client>> MakeCast(Stage& stage, Rng& rng, std::uint3
   }
   if (has(11))
     cast.push_back(std::make_unique<OftenRefused>(stage, rng.Fork(), "q-dur", pace.publish));
+  if ((plan_bits & kCastOfDevices) != 0) AddDevices(stage, rng, pace, cast);
   return cast;
 }
 

@@ -24,6 +24,8 @@ struct Pace {
                                                             std::uint32_t plan_bits,
                                                             const Pace& pace);
 inline constexpr int kCastKinds = 12;
+// Further clients, whose filters contain their IDs. No plan draws this bit.
+inline constexpr std::uint32_t kCastOfDevices = 1U << kCastKinds;
 // The kinds from here on are the clients of impatient.h. Plans draw them last.
 inline constexpr int kFirstImpatientKind = 10;
 [[nodiscard]] inline std::uint32_t DrawImpatientKinds(Rng& rng) {

@@ -471,7 +471,7 @@ TEST_F(RouteExchangeTest, UntilTheStoreHasToldItsFiltersEverythingIsForIt_G1) {
 
   // Another node leads: what the first one wanted goes, and never is there a moment without both.
   a_.table.StepDown(0);
-  a_.table.KeepOwnRoute(0, {}, "durable");
+  a_.table.KeepOwnRoute(0, {{}, "durable"});
   a_.index.Apply(Change::Remove("durable", LedHere()));
   EXPECT_TRUE(a_.Match("durable").contains(LedElsewhere()));
   EXPECT_TRUE(a_.Match("anything").empty());
@@ -543,7 +543,7 @@ TEST_F(RouteExchangeTest, AChangeThatIsLookedUpAfterAStepDownWithdrawsNoRoute_G3
   Steps();
   a_.table.StepDown(0);
   a_.index.Apply(Change::Remove("durable", LedHere()));
-  a_.neighbours->StoreRouteChanged(0, {}, "durable");
+  a_.neighbours->StoreRouteChanged(0, {{}, "durable"});
   Steps();
   EXPECT_TRUE(b_.Match("durable").contains(LedElsewhere()));
 }

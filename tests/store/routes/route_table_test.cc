@@ -108,10 +108,10 @@ TEST_F(RouteTableTest, ALeaderThatStepsDownKeepsItsSubscriptionsAsRoutes_G3) {
   index_.Apply(routing::Change::Add("own", kLedHere));
   index_.Apply(routing::Change::Shared("g", "t", kLedHere, 1, 3));
   ASSERT_TRUE(table_.BecomeLeader(0, 6, 0));
-  table_.KeepOwnRoute(0, {}, "unsubscribed");
+  table_.KeepOwnRoute(0, {{}, "unsubscribed"});
   table_.StepDown(0);
-  table_.KeepOwnRoute(0, {}, "own");
-  table_.KeepOwnRoute(0, "g", "t");
+  table_.KeepOwnRoute(0, {{}, "own"});
+  table_.KeepOwnRoute(0, {"g", "t"});
   Settle();
   EXPECT_FALSE(table_.has_catch_all());
   EXPECT_EQ(Count("unsubscribed"), 0U);
@@ -156,6 +156,13 @@ TEST(PeerRecords, RoutesHaveTheBytesOfFormat9) {
                                                                    0, 0, 2, 0, 0,   0, 3, 254}));
   EncodeRoutesEnd(out, RouteOwner::Shard(253));
   EXPECT_THAT(out.Take(), testing::ElementsAre(3, 255, 253, 0));
+}
+
+TEST(PeerRecords, TemplatesHaveTheBytesOfFormat13) {
+  FieldWriter out;
+  EncodeRoute(out, RouteOwner::Shard(7), {{}, "c/+", 0, 1, {}, 2});
+  EXPECT_THAT(out.Take(), testing::ElementsAreArray<std::uint8_t>(
+                              {7, 9, 0, 0, 3, 0, 'c', '/', '+', 0, 0, 0, 0, 1, 0, 0, 0, 2}));
 }
 
 }  // namespace
