@@ -26,7 +26,7 @@ from support.cluster import Cluster, are_leaders_spread  # noqa: E402
 CONFINED_CALLS = set("""ListClients GetClient KickClient SearchClients ListSessions GetSession ListQueuedMessages DeleteSession
     ListSubscriptions ListRetained GetRetained DeleteRetained Publish StartTrace ReadTrace StopTrace ReadFeed ExportFeed
     ListStreams GetStream PurgeStream ReadStream ListQueues GetQueue PurgeQueue RetryQueue DiscardQueueDeadLetters
-    ListTenants GetTenant GetTenantMetrics""".split())
+    ListTenants GetTenant GetTenantMetrics PurgeRetained SkipSessionMessage""".split())
 OTHER = "acme-foreign"
 TENANTS = ("a-foreign", "acme", OTHER)  # neighbours in every sorted list
 ADMIN, READ, WRITE, LATE = (letter * 32 for letter in "arwl")
@@ -144,7 +144,7 @@ class EveryCall(TenantCase):
                     fields.update(document["components"]["schemas"][name].get("properties", {}))
                 texts = [name for name, schema in fields.items() if schema.get("type") == "string" and "format" not in schema]
                 calls.append((verb.upper(), path, call, texts))
-        return sorted(calls, key=lambda call: ["GET", "POST", "DELETE"].index(call[0]))
+        return sorted(calls, key=lambda call: (call[1] == "/purge/retained", ["GET", "POST", "DELETE"].index(call[0])))
 
     def probe(self, verb, path, token, fields, name):
         value = fields[name]
@@ -195,12 +195,13 @@ class EveryCall(TenantCase):
             own = {"queues": "same-jobs", "tenants": "acme", "traces": trace_id}.get(path.split("/")[1], "same")
             valid = {"/publish": {"topic": "same", "qos": 1}, "/traces": {"filter": "#"}}.get(path, dict.fromkeys(in_path, own))
             is_discard = path.endswith("/discard")  # The tenant has no dead letters, so none matches.
-            valid.update({"filter": "#"} if is_discard else {})
+            valid.update({"filter": "#"} if is_discard or path == "/purge/retained" else {})
+            is_skip = path == "/sessions/{client_id}/skip"  # No session is stuck.
             if not call["x-confined"] or (token, call["x-role"]) == (READ, "write"):
                 self.call(verb, path, token, 403, **valid)
                 self.call(verb, path, token, 403, **valid, tenant="acme")
                 continue
-            self.assertEqual(self.send(verb, path, token, valid)[0], 409 if is_discard else 200, path)
+            self.assertEqual(self.send(verb, path, token, valid)[0], 409 if is_discard or is_skip else 200, path)
             for name, value in itertools.product(texts, NAMES):
                 self.probe(verb, path, token, {**valid, name: value}, name)
         self.assertEqual(export_foreign(), before)
