@@ -122,6 +122,14 @@ class Diagnosis(OperatorCase):
         self.assertIn("among the global clients, in tenant beta;", self.ctl("explain --topic t --to panel --tenant acme"))
         self.await_text("explain --client brief --tenant beta", "Its session has expired")
 
+    def test_explain_says_that_a_topic_is_outside_the_subscribers_tenant(self):
+        self.start({"tenants": TENANTS})
+        for name, props in (("clean", {}), ("durable", {"session_expiry_interval": 100})):
+            self.enterContext(RawClient(self.ports["acme"], client_id=name, props=props)).subscribe("#")
+            for topic in ("a/1", "$tenant/beta/a"):
+                self.assertIn("none of its subscriptions matches. The topic lies outside the client's tenant.",
+                              self.ctl(f"explain --topic {topic} --to $tenant/acme/{name}"))
+
     def test_explain_knows_sizes_the_retained_store_and_what_a_sink_excludes(self):
         service = self.enterContext(HttpService())
         self.start({"tenants": TENANTS, "mqtt.retain_max_messages": 1, "mqtt.max_packet_size": "1MiB", "mqtt.sys_interval": 0,

@@ -98,9 +98,12 @@ std::string DescribeUnmatchedSubscriber(const v1::ExplainMessageResponse& respon
     return (is_partial ? client.client_id() + " " : text + "it ") + DescribeAbsence(is_partial) +
            DescribeLastEnds(client);
   }
-  text += response.near_misses().empty()
-              ? "it has no subscription."
-              : "none of its subscriptions matches." + DescribeNearestMiss(response);
+  // Only filters of the topic's tenant can be near misses.
+  const bool has_subscriptions = !response.near_misses().empty() ||
+                                 client.session().subscriptions() != 0 ||
+                                 client.connection().subscriptions() != 0;
+  text += !has_subscriptions ? "it has no subscription."
+                             : "none of its subscriptions matches." + DescribeNearestMiss(response);
   if (!client.mount_point().empty())
     text += " It sees only topics under its mount point " + client.mount_point() + ".";
   if (const auto& refusal = client.last_refusal();
@@ -113,6 +116,9 @@ std::string DescribeUnmatchedSubscriber(const v1::ExplainMessageResponse& respon
   if (!denied.empty())
     text += " It lacks read access to " + denied + ", so it cannot subscribe there.";
   if (!client.has_may_read() || client.may_read().allowed()) return text;
+  if (client.may_read().detail().ends_with("outside the client's tenant")) {
+    return text + " The topic lies outside the client's tenant.";
+  }
   return text + " A subscription may have been refused, because reading is " +
          client.may_read().detail() + ".";
 }
