@@ -617,7 +617,7 @@ class Backup(OwnBrokerTest):
             plain = subprocess.run([program, "-dc", file], capture_output=True, text=True, check=True).stdout
             self.assertIn("payload_at", plain)
             new = self.start()
-            self.assertIn("set TMPDIR", self.ctl(new, "restore", file, code=1, env={"TMPDIR": self.file}))
+            self.assertIn("No such file or directory; set TMPDIR", self.ctl(new, "restore", file, code=1, env={"TMPDIR": self.file}))
             self.ctl(new, "restore", file)
             self.assertEqual(self.export(new), saved)
 

@@ -28,6 +28,7 @@ namespace {
 constexpr std::size_t kSessionsMax = 500;  // of one request
 constexpr long kTooLarge = 413;
 constexpr long kUnavailable = 503;
+constexpr long kTimeout = 504;
 // While the store finds another leader.
 constexpr auto kPatience = std::chrono::seconds(30);
 constexpr auto kPause = std::chrono::milliseconds(200);
@@ -436,7 +437,10 @@ Json AskUntilItIsDone(const AdminPort& port, const char* verb, const char* path,
     try {
       return port.Ask(verb, path, fields, body);
     } catch (const Refusal& refusal) {
-      if (refusal.status() != kUnavailable || std::chrono::steady_clock::now() > end) throw;
+      const bool is_read = std::string_view(verb) == "GET";
+      const bool may_pass =
+          refusal.status() == kUnavailable || (is_read && refusal.status() == kTimeout);
+      if (!may_pass || std::chrono::steady_clock::now() > end) throw;
     }
   }
 }

@@ -176,11 +176,12 @@ BackupInput::int_type BackupInput::underflow() {
 
 void BackupInput::Unpack() {
   const std::string folder = GetTemporaryFolder();
-  std::fstream copy = OpenScratchFile(folder);
   Progress progress;
+  std::fstream copy = OpenScratchFile(folder);
   std::uint64_t size = 0;
-  while (copy.is_open() && copy.good() && underflow() != traits_type::eof()) {
+  while (copy.is_open() && underflow() != traits_type::eof()) {
     copy.write(gptr(), egptr() - gptr());
+    if (!copy) break;
     size += static_cast<std::uint64_t>(egptr() - gptr());
     progress.Update([&] { return "unpacking: " + std::to_string(size >> 20U) + " MiB"; });
   }

@@ -56,13 +56,16 @@ class PostponedSessions {
  private:
   static constexpr std::int64_t kNone = -1;
 
-  void Check() const {
-    if (!file_)
-      throw std::runtime_error("a temporary file in " + folder_ + ": " + std::strerror(errno));
+  // Other threads see a failed stream too, but not the errno of its failure.
+  void Check() {
+    if (file_) return;
+    if (error_ == 0) error_ = errno;
+    throw std::runtime_error("a temporary file in " + folder_ + ": " + std::strerror(error_));
   }
 
   const std::string folder_;
   std::fstream file_;
+  int error_ = 0;
   std::int64_t size_ = 0;
   std::map<std::uint32_t, std::int64_t, std::greater<>> newest_;  // offsets by expiry
 };
@@ -100,6 +103,7 @@ class SessionExporter {
     std::atomic<std::uint32_t> next_shard = 0;
     const auto read = [&] {
       try {
+        // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): Ask() is not thread-safe
         const AdminPort own(port);
         for (std::uint32_t shard = next_shard++; shard < shards; shard = next_shard++) {
           ReadShard(own, shard);
