@@ -20,8 +20,8 @@ class ClusterTemplates(unittest.TestCase):
         self.ports = {tenant: [node.add_listener(tenant=tenant) for node in self.nodes] for tenant in tenants}
         self.enterContext(cluster)
         self.ports[None] = [node.port for node in self.nodes]
-        wait_for(lambda: are_leaders_spread(self.nodes) and all(node.metric("ternmq_formats") >= 13 for node in self.nodes),
-                 "settled leaders", 60, 0.1)
+        wait_for(lambda: are_leaders_spread(self.nodes, SHARDS), "settled leaders", 60, 0.1)
+        wait_for(lambda: all(node.metric("ternmq_formats") >= 13 for node in self.nodes), "format 13", 60, 0.1)
         for tenant in tenants:
             self.assertEqual(ask(self.nodes[0], "POST", "/tenants", {"name": tenant})[0], 200)
 

@@ -27,8 +27,8 @@ TEST_P(FleetCost, OnlyCleanDevicesCostEveryNode) {
   EXPECT_EQ(work.clean.routes, work.devices * (nodes - 1));
   EXPECT_EQ(work.durable.scanned + work.clean.scanned, 0U);
   // The two shards that change hands have seven routes each, however many devices there are.
-  EXPECT_GE(work.crash.routes, 2 * 7 * (nodes - 2));
-  EXPECT_LE(work.crash.routes, 3 * 2 * 7 * (nodes - 1));
+  EXPECT_GE(work.crash.routes, (nodes - 2) * 2 * 7);
+  EXPECT_LE(work.crash.routes, (nodes - 1) * 3 * 2 * 7);
 }
 
 INSTANTIATE_TEST_SUITE_P(Nodes, FleetCost, testing::Values(3, 12, 32));

@@ -34,8 +34,13 @@ void SubscribeBallast(Scene& s, Place node) {
   }
 }
 
-// Several, because the scan of the index may reach any one filter first. Each one's topic is its
-// name.
+// No two subscribers have a template in common, so each needs a new route. The topic's floor is in
+// the subject.
+std::string MakeTopic(const Scene& s, const Actor& subscriber) {
+  return s.NameInSubject(subscriber.name() + "/" + subscriber.name() + "-");
+}
+
+// Several, because the scan of the index may reach any one filter first.
 std::vector<Actor*> EnterSubscribers(Scene& s, Place node, const std::string& suffix = {}) {
   std::vector<Actor*> subscribers;
   for (const char* name : {"sub-1", "sub-2", "sub-3", "sub-4"}) {
@@ -48,7 +53,7 @@ std::vector<Actor*> EnterSubscribers(Scene& s, Place node, const std::string& su
 
 // Returns when the subscriptions are committed.
 void SubscribeAll(Scene& s, const std::vector<Actor*>& subscribers) {
-  for (Actor* subscriber : subscribers) subscriber->Wants(subscriber->name(), 1);
+  for (Actor* subscriber : subscribers) subscriber->Wants(MakeTopic(s, *subscriber), 1);
   s.Run(100 * kMillisecond);
 }
 
@@ -56,7 +61,7 @@ void PublishAfterSubacks(Scene& s, const std::vector<Actor*>& subscribers,
                          const std::vector<Actor*>& publishers) {
   for (Actor* subscriber : subscribers) {
     s.Until("the SUBACK has come", [&] { return subscriber->subscribed(); });
-    for (Actor* publisher : publishers) publisher->Says(subscriber->name(), 1);
+    for (Actor* publisher : publishers) publisher->Says(MakeTopic(s, *subscriber), 1);
   }
   s.Run(100 * kMillisecond);
 }
@@ -271,7 +276,7 @@ std::vector<Scenario> RouteScenarios() {
       {"template-returns",
        "its last client has left, and the next one's SUBACK must wait for it again",
        3,
-       {{Fault::kNoBarrier, "G1 lost"}},
+       {{Fault::kNoShardBarrier, "G1 lost"}},
        TemplateIsWithdrawnAndReturns,
        UseTemplates},
       {"template-with-second-subscriber",

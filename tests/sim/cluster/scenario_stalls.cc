@@ -45,6 +45,7 @@ void PlayStalledLeader(Scene& s) {
   subscriber.Wants("t");
   Actor& publisher = s.Enter("publisher", s.other(0));
   s.Until("both are there", [&] { return subscriber.subscribed() && publisher.up(); });
+  s.Run(kSecond);  // The group becomes quiet, so its followers miss no heartbeat.
   s.StallStore(stalled, 4 * kSecond);
   publisher.Says("t", 1);
   s.Promise(
