@@ -49,7 +49,7 @@ void PlayStalledLeader(Scene& s) {
   s.StallStore(stalled, 4 * kSecond);
   publisher.Says("t", 1);
   s.Promise(
-      "G1", "another node serves the shard", [&] { return publisher.heard(); }, 3 * kSecond);
+      "G1", "another node serves the shard", [&] { return publisher.heard(); }, 2 * kSecond);
   s.Run(3 * kSecond);
   s.Until("the shard is back", [&] { return s.LeadsSessionOf(stalled, name); });
 }
