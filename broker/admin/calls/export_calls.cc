@@ -158,13 +158,9 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
   return ContinueExport(node, running, bytes, response);
 }
 
-// On the store's loop. The queues' pages are then read from disk together. Returns nothing unless
-// this node leads the shard, because it would take one that it has given up for empty.
-std::optional<RecordSlice<SessionExport>> BeginExports(const streams::Catalog& catalog,
-                                                       replica::ShardLoop& store,
-                                                       const RecordPlace& from,
-                                                       std::string_view tenant) {
-  if (!store.view().OfShard(from.shard).leads()) return std::nullopt;
+// On the store's loop. The queues' pages are then read from disk together.
+RecordSlice<SessionExport> BeginExports(const streams::Catalog& catalog, replica::ShardLoop& store,
+                                        const RecordPlace& from, std::string_view tenant) {
   std::size_t cost = 0;
   const auto is_full = [&cost](std::size_t /*rows*/) { return cost >= kTurnCost; };
   return ReadRecords<SessionExport>(
@@ -196,8 +192,7 @@ Outcome ExportOwnShard(NodeCalls& node, const v1::ExportShardRequest& request,
       return BeginExports(*catalog, store, from, tenant);
     });
     if (!slice) return TooSlow();
-    if (!*slice) return ReportNoShardLeader();
-    for (SessionExport& running : (*slice)->rows) {
+    for (SessionExport& running : slice->rows) {
       if (node.LacksTenant(running.session.client_id())) continue;
       v1::ExportSessionResponse& row = *response.add_sessions();
       row.mutable_session()->Swap(&running.session);
@@ -207,11 +202,21 @@ Outcome ExportOwnShard(NodeCalls& node, const v1::ExportShardRequest& request,
       response.set_next(TextOf(RecordPlace{request.shard(), row.session().client_id()}));
       return {};
     }
-    place = std::move((*slice)->next);
+    place = std::move(slice->next);
     if (place->shard != request.shard()) return {};
   }
   response.set_next(TextOf(*place));
   return {};
+}
+
+// A shard that has left this node reads as empty, so what was read counts only if it still leads.
+Outcome ConfirmLeader(NodeCalls& node, std::uint32_t shard, Outcome read) {
+  if (!read.done() && read.kind() != Kind::kNotFound) return read;
+  replica::ShardLoop& store = node.store().OfShard(shard);
+  const auto leads =
+      Ask(store.loop(), [&store, shard] { return store.view().OfShard(shard).leads(); });
+  if (!leads) return TooSlow();
+  return *leads ? std::move(read) : ReportNoShardLeader();
 }
 
 Outcome ExportShard(const Cluster& cluster, const v1::ExportShardRequest& request,
@@ -266,8 +271,15 @@ Outcome ExportRetained(NodeCalls& node, const v1::ExportRetainedRequest& request
 }  // namespace
 
 void AddExportCalls(NodeCalls& node, Cluster& cluster) {
-  cluster.Add(rpc::ExportSession, node.Bind(ExportSession), OnShardLeader());
-  cluster.Add(rpc::ExportShard, node.Bind(ExportOwnShard),
+  const auto export_session = [&node](const v1::ExportSessionRequest& request, auto& response) {
+    return ConfirmLeader(node, replica::ShardOf(request.client_id(), node.store().shards()),
+                         ExportSession(node, request, response));
+  };
+  const auto export_shard = [&node](const v1::ExportShardRequest& request, auto& response) {
+    return ConfirmLeader(node, request.shard(), ExportOwnShard(node, request, response));
+  };
+  cluster.Add(rpc::ExportSession, export_session, OnShardLeader());
+  cluster.Add(rpc::ExportShard, export_shard,
               [&node](const Cluster& all, const v1::ExportShardRequest& request,
                       v1::ExportShardResponse& response) -> Outcome {
                 // An older member may lead a shard at any time.
