@@ -55,6 +55,8 @@ class ClusterTemplates(unittest.TestCase):
         sample = range(0, DEVICES + 50, 19)
         for number in sample:
             self.assertEqual([self.publish(node, f"cmd/dev{number}/x", b"%d" % node) for node in range(3)], [0, 0, 0])
+        for node in self.nodes:
+            self.assertTrue(ask(node, "POST", "/publish", {"topic": f"cmd/dev{DEVICES + 1}", "text": "x"})[1]["matched"])
 
         drops = self.count("ternmq_messages_dropped_total", reason="no_subscriber")
         self.assertEqual({self.publish(node, f"cmd/nobody{number}") for node in range(3) for number in range(6)}, {0x10})

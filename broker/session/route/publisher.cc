@@ -91,7 +91,9 @@ Publisher::Outcome Publisher::Publish(Publication& publication, Ticket ticket,
   if (tracer_ != nullptr && tracer_->on()) [[unlikely]]
     TellMatched(publication);
   if (template_picks_ != 0 && used_ == 1 && !is_kept && CountFilters() == 0) {
-    return {SendElsewhere(publication, targets_[0], ticket, /*is_unconfirmed=*/true) ? 1U : 0U};
+    // The answer, if one comes, says whether it has matched.
+    const bool awaits = SendElsewhere(publication, targets_[0], ticket, /*is_unconfirmed=*/true);
+    return {.awaited = awaits ? 1U : 0U, .matched = !awaits};
   }
   Outcome outcome = HandOver(publication, ticket);
   if (!is_kept) return outcome;

@@ -90,6 +90,7 @@ bool RouteTable::BecomeLeader(std::uint32_t shard, std::uint64_t term, std::uint
 void RouteTable::StepDown(std::uint32_t shard) {
   const std::scoped_lock lock(mutex_);
   ++shards_[shard].step_downs;
+  shards_[shard].kept_templates.clear();
   if (shards_[shard].is_led_here) MarkIncomplete(shard);
 }
 
@@ -97,7 +98,12 @@ void RouteTable::KeepOwnRoute(std::uint32_t shard, const RouteKey& key) {
   const auto& [share, filter, id_level] = key;
   const std::scoped_lock lock(mutex_);
   if (shard >= shards_.size() || shards_[shard].is_complete || !shards_[shard].is_kept) return;
-  if (share.empty()) return AddUnmarkedRoute(shard, {share, filter, 0, 1, {}, id_level});
+  if (share.empty()) {
+    AddUnmarkedRoute(shard, {share, filter, 0, 1, {}, id_level});
+    if (id_level != 0 && shards_[shard].kept_templates.emplace(filter, id_level).second)
+      index_.AdvanceStamp();
+    return;
+  }
   const auto members = FindMembers(index_, share, filter,
                                    session::DestinationOf(shard, session::SectionName::kSelf));
   if (members)
@@ -153,6 +159,7 @@ void RouteTable::ForEachDestination(std::uint32_t shard,
 
 void RouteTable::MarkComplete(std::uint32_t shard) {
   shards_[shard].is_complete = shards_[shard].is_kept = true;
+  index_.AdvanceStamp();
   ForEachDestination(shard, &OldRoutes::StartSweep);
   is_sweeping_ = true;
   UpdateCatchAll(shard);

@@ -9,6 +9,9 @@
 //   3. A node that steps down turns its own subscriptions into routes, as such additions.
 //   4. A leader repeats a route before a SUBACK, even if it is not new (RouteAdvertiser).
 //
+// A filter's route may be replaced by its template, or the reverse. A match does not read the two
+// at once, but is repeated if the index's stamp has changed. So the stamp advances in between.
+//
 // Thread-safe. The first shard thread applies what peers advertise, and each shard's own thread
 // reports its leadership.
 #pragma once
@@ -18,7 +21,10 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <set>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/routing/index.h"
@@ -75,6 +81,7 @@ class RouteTable {
     bool has_catch_all = false;
     routing::Stamp known_since;  // Matches from this stamp on see its routes.
     std::atomic<std::uint64_t> step_downs = 0;
+    std::set<std::pair<std::string, std::uint8_t>> kept_templates;  // since the last step down
   };
   struct Peer {
     std::map<std::uint32_t, std::uint64_t> terms;  // of the shards that it has led

@@ -137,6 +137,21 @@ TEST_F(RouteTableTest, DistrustsRoutesThatASubackMayHaveSkipped_G3) {
 }
 
 // A shard's thread may be behind the first one, or ahead of it.
+TEST_F(RouteTableTest, AMatchIsRepeatedIfATemplateReplacesAFilterMeanwhile_G3) {
+  Begin(kSecond, 6);
+  table_.ReceiveRoute(kSecond, kShard, {{}, "+", 0, 1, {}, 1});
+  routing::Stamp before = index_.Now();
+  table_.ReceiveEnd(kSecond, 0);
+  EXPECT_NE(index_.Now(), before);
+  EXPECT_EQ(Count("0"), 1U) << "the sweep comes afterwards";
+
+  ASSERT_TRUE(table_.BecomeLeader(0, 7, 0));
+  table_.StepDown(0);
+  before = index_.Now();
+  table_.KeepOwnRoute(0, {{}, "+", 1});
+  EXPECT_NE(index_.Now(), before);
+}
+
 TEST_F(RouteTableTest, RefusesALeaderOfAnotherIncarnation_G3) {
   table_.BeginIncarnation(2);
   EXPECT_FALSE(table_.BecomeLeader(0, 9, 1));
