@@ -52,7 +52,7 @@ RUNS = {
     "memory": Run("memory --count 100000", 50),
     "failover": Run("failover --sessions 100000 --kills 3 --hangs 2", 78),
     "storm": Run("storm --clients 50000", 30),
-    "backup": Run("backup FOLDER --fill 10000 10 --retained 10000", 35),
+    "backup": Run("backup FOLDER --fill 100000 10 --retained 10000", 150),
     "start": Run("start FOLDER --fill 500000 5", 35),
     "streams": Run("streams", 400),
     "tenants": Run("tenants", 175),
