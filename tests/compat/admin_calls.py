@@ -87,7 +87,7 @@ def read_clients(api):
     api.ok("GetRetained", topic="data/1")
     api.pages("ExportRetained")
     api.pages("ExportWills")
-    api.ok("ExportShard", shard=0)
+    api.ok("ExportShard", shard="0")
     api.ok("ExplainMessage", topic="data/1", **{"from": "live-0"})
     api.ok("ExplainMessage", topic="data/1", to="away-1")
     api.fails("ExplainMessage", topic="a/#")
