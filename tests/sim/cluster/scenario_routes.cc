@@ -1,4 +1,5 @@
 // Routes through a leader change: no node ever lacks the route of an acknowledged subscription.
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
@@ -67,7 +68,7 @@ void PublishAfterSubacks(Scene& s, const std::vector<Actor*>& subscribers,
 }
 
 // The successor acknowledges the routes before the election, and the third node after it. False if
-// the third node wins instead.
+// the third node wins instead, or if the leader steps down before its SUBACKs.
 bool TrySubackFromDeposedLeader(Scene& s, std::size_t attempt) {
   const std::string suffix = "-" + std::to_string(attempt);
   const auto leads = [&s](Place node) { return s.LeadsSubject(node); };
@@ -95,6 +96,9 @@ bool TrySubackFromDeposedLeader(Scene& s, std::size_t attempt) {
   s.Run(20 * kMillisecond);
   s.Expect(!subscribers[0]->subscribed(), "the SUBACKs still wait");
   s.Release(leader, third, LaneClass::kMessages);
+  const auto are_subscribed = [&] { return std::ranges::all_of(subscribers, &Actor::subscribed); };
+  s.Until("the SUBACKs have come", [&] { return are_subscribed() || !leads(leader); });
+  if (!are_subscribed()) return false;
   PublishAfterSubacks(s, subscribers, {&publisher});
   return true;
 }
