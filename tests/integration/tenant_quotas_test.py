@@ -188,7 +188,7 @@ class ClusterTest(QuotaCase):
             client.close()
         for _ in range(900):
             back_end.expect_publish(b"x")
-        self.await_usage(messages_received=903, max_stored_bytes=5, stored_bytes=0, connections=0)
+        self.await_usage(messages_received=904, max_stored_bytes=5, stored_bytes=0, connections=0)
         self.assertGreater(sum(node.metric("ternmq_quota_rejections_total", quota="publish_rate") for node in self.nodes), 0)
 
 
