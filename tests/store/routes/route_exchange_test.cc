@@ -333,13 +333,13 @@ TEST_F(RouteExchangeTest, MessagesOfQos0AreConfirmedManyAtOnceAndWhenSomebodyWai
   b_.PublishTo(kA, Message("t", mqtt::QoS::k0), {publisher, 0}, {&slot, 1}, {});
   turns(100);
   b_.neighbours->Await([&] { known = true; });
+  EXPECT_TRUE(known) << "a SUBACK waits only for routes (G3)";
   turns(100);
-  EXPECT_TRUE(known) << "a SUBACK waits no longer because of them (G3)";
-  EXPECT_EQ(told(), before + 2);
+  EXPECT_EQ(told(), before + 1);
   // Nor does their sender keep them for long.
   b_.PublishTo(kA, Message("t", mqtt::QoS::k0), {publisher, 0}, {&slot, 1}, {});
   Steps();
-  EXPECT_EQ(told(), before + 3);
+  EXPECT_EQ(told(), before + 2);
 }
 
 class RouteExchangeLargeTest : public RouteExchangeTest {
