@@ -61,6 +61,10 @@ class ClusterTemplates(unittest.TestCase):
         drops = self.count("ternmq_messages_dropped_total", reason="no_subscriber")
         self.assertEqual({self.publish(node, f"cmd/nobody{number}") for node in range(3) for number in range(6)}, {0x10})
         self.assertEqual(self.count("ternmq_messages_dropped_total", reason="no_subscriber"), drops + 18)
+        for node in self.nodes:
+            for number in range(6):
+                status, answer, _ = ask(node, "POST", "/publish", {"topic": f"cmd/nobody{number}", "text": "x"})
+                self.assertEqual((status, answer["matched"]), (200, False))
 
         self.nodes[0].kill()
         for number in sample:

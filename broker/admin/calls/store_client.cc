@@ -277,9 +277,8 @@ void StoreClient::Match(net::ConnectionHandle handle, Request& request) {
   const mqtt::MessageView& view = request.message->view();
   session::Publication publication(view, request.message->shared_payload(), request.origin,
                                    frames_);
-  const bool answered = view.qos != mqtt::QoS::k0;
   const session::Publisher::Outcome outcome =
-      publisher_.Publish(publication, {handle, answered ? kPublishing : 0});
+      publisher_.Publish(publication, {handle, kPublishing});
   request.outcome.matched = outcome.matched;
   request.awaited = outcome.awaited;
   FinishIfPublished(handle, request);

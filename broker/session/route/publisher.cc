@@ -95,10 +95,12 @@ Publisher::Outcome Publisher::Publish(Publication& publication, Ticket ticket,
     const bool awaits = SendElsewhere(publication, targets_[0], ticket, /*is_unconfirmed=*/true);
     return {.awaited = awaits ? 1U : 0U, .matched = !awaits};
   }
+  const bool is_of_shard = self_.kind() == routing::Destination::Kind::kShard;
+  // Otherwise only a shard's outbox waits for a message of QoS 0.
+  if (message.qos == mqtt::QoS::k0 && !is_of_shard) ticket.number = 0;
   Outcome outcome = HandOver(publication, ticket);
   if (!is_kept) return outcome;
   // Of a shard's own messages, only those of QoS 2 can have a publisher that waits.
-  const bool is_of_shard = self_.kind() == routing::Destination::Kind::kShard;
   const bool is_accepted = message.qos >= (is_of_shard ? mqtt::QoS::k2 : mqtt::QoS::k1);
   // Last, because a shard takes a message's append after its enqueues.
   outcome.awaited += streams_.Append(publication, subscribers_->NamePublisher(publication.origin()),
