@@ -34,7 +34,9 @@ int CreatePrivateFile(const std::string& name) {
 
 std::string GetTemporaryFolder() {
   const char* const folder = std::getenv("TMPDIR");
-  return folder != nullptr && *folder != '\0' ? folder : "/var/tmp";
+  if (folder != nullptr && *folder != '\0') return folder;
+  // In a read-only container, the working directory is the data volume.
+  return ::access("/var/tmp", W_OK) == 0 ? "/var/tmp" : ".";
 }
 
 std::fstream OpenScratchFile(const std::string& folder) {

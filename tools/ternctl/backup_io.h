@@ -13,7 +13,8 @@
 
 namespace tern::ctl {
 
-// $TMPDIR, or else /var/tmp, which unlike /tmp is rarely kept in memory.
+// $TMPDIR, or else /var/tmp, which unlike /tmp is rarely kept in memory. If that is read-only,
+// the working directory.
 [[nodiscard]] std::string GetTemporaryFolder();
 // A file without a name. If none can be created, it is not open, and errno says why.
 [[nodiscard]] std::fstream OpenScratchFile(const std::string& folder);
