@@ -1,5 +1,6 @@
 #include "tools/ternctl/session_export.h"
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <cstdint>
@@ -10,6 +11,7 @@
 #include <mutex>
 #include <optional>
 #include <stdexcept>
+#include <thread>
 #include <vector>
 
 #include "tools/ternctl/backup.h"
@@ -113,7 +115,9 @@ class SessionExporter {
         throw;
       }
     };
-    std::vector<std::future<void>> readers(kParallelShards);
+    // Each keeps a core busy, here or in the broker, which may share this machine.
+    std::vector<std::future<void>> readers(
+        std::clamp(std::thread::hardware_concurrency() / 2, 1U, kParallelShards));
     for (auto& reader : readers) reader = std::async(std::launch::async, read);
     for (auto& reader : readers) reader.get();
   }
