@@ -31,7 +31,7 @@ class ThreeNodes : public testing::Test {
     }
     Outcome FindLeaders(const std::vector<std::uint32_t>& shards,
                         std::vector<std::string>& leaders) override {
-      leaders.assign(shards.size(), test_.shard_leader_);
+      leaders.assign(shards.size(), test_.leaderless_lookups_-- > 0 ? "" : test_.shard_leader_);
       return {};
     }
     std::vector<question::Reply> Send(const std::vector<question::Question>& questions,
@@ -66,6 +66,7 @@ class ThreeNodes : public testing::Test {
       {"a", "up", true}, {"b", "up", true}, {"c", "up", true, true}};
   Outcome listing_;
   std::string shard_leader_ = "b";
+  int leaderless_lookups_ = 0;
   std::string cut_;  // It runs calls, but its replies are lost.
   std::map<std::string, Cluster> nodes_;
 };
@@ -103,6 +104,18 @@ TEST_F(ThreeNodes, NotFoundIsCertainOnlyIfAllHaveResponded) {
   const Outcome outcome = a().CallAll(rpc::GetSession, {}).ExplainNotFound("x");
   EXPECT_EQ(outcome.kind(), Kind::kUnavailable);
   EXPECT_THAT(outcome.sentence(), HasSubstr("node c could not be queried"));
+}
+
+TEST_F(ThreeNodes, ALeaderTransferIsWaitedOutForALimitedTime) {
+  std::vector<std::string> leaders;
+  leaderless_lookups_ = 2;
+  EXPECT_TRUE(a().AwaitLeaders({0}, 1, leaders).done());
+  EXPECT_THAT(leaders, ElementsAre("b"));
+
+  shard_leader_.clear();
+  const auto start = std::chrono::steady_clock::now();
+  EXPECT_EQ(a().AwaitLeaders({0}, 1, leaders).kind(), Kind::kUnavailable);
+  EXPECT_GE(std::chrono::steady_clock::now() - start, std::chrono::seconds(1));
 }
 
 TEST_F(ThreeNodes, ASessionIsReadOnItsShardLeader) {

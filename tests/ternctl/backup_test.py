@@ -1,10 +1,12 @@
 """Backup and restore with ternctl: what clients find in the new broker, and which files are refused."""
 
 import base64
+import concurrent.futures
 import http.client
 import http.server
 import json
 import os
+import signal
 import subprocess
 import sys
 import tempfile
@@ -19,20 +21,20 @@ from raw_client import PUBACK, PUBCOMP, PUBREC, PUBREL, RawClient, publish_packe
 from support.admin_port import ask  # noqa: E402
 from support.cluster import Cluster, are_leaders_spread  # noqa: E402
 from support.seed import RANDOM  # noqa: E402
-from ternctl_test import ternctl  # noqa: E402
+from ternctl_test import TERNCTL, ternctl  # noqa: E402
 
 DAY = {"session_expiry_interval": 86400}
 
 
 class Leaderless(http.server.HTTPServer):
     """The admin port of `broker`, but every other request finds the store between two leaders;
-    without `broker` each does."""
+    without `broker` each does. With `status` 504 those requests time out instead."""
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def answer(self):
             body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
             self.server.requests += 1
-            status, text = 503, b'{"message": "the session store has no leader (election in progress or quorum lost)"}'
+            status, text = self.server.status, b'{"message": "the session store has no leader (election in progress or quorum lost)"}'
             if self.server.broker and self.server.requests % 2 == 0:
                 behind = http.client.HTTPConnection("127.0.0.1", self.server.broker.admin_port, timeout=30)
                 behind.request(self.command, self.path, body, dict(self.headers))
@@ -45,9 +47,9 @@ class Leaderless(http.server.HTTPServer):
 
         do_GET = do_POST = answer
 
-    def __init__(self, broker):
+    def __init__(self, broker, status=503):
         super().__init__(("127.0.0.1", 0), self.Handler)
-        self.broker, self.admin_port, self.requests = broker, self.server_port, 0
+        self.broker, self.admin_port, self.requests, self.status = broker, self.server_port, 0, status
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def __exit__(self, *error):
@@ -382,6 +384,12 @@ class Backup(OwnBrokerTest):
         self.assertEqual(self.received(new, "s", 2), ["s/0", "s/1"])
         self.assertEqual(self.ctl(new, "retained", "get", "kept", "--raw"), "one")
 
+    def test_a_backup_repeats_a_read_that_timed_out(self):
+        broker = self.start()
+        self.queue(broker, "s", 2)
+        with Leaderless(broker, status=504) as port:
+            self.assertIn("saved 1 session with 2 queued messages", self.ctl(port, "backup", self.file))
+
     def test_a_backup_gives_up_when_no_leader_comes(self):
         with Leaderless(None) as port:
             self.assertIn("the session store has no leader", self.ctl(port, "backup", self.file, code=1))
@@ -608,6 +616,29 @@ class Backup(OwnBrokerTest):
         self.assertEqual(ask(cluster.nodes[1], "GET", "/export/shards/0")[0], 404)
         self.assertEqual(self.export(cluster.nodes[1]), saved)
 
+    def test_a_deposed_leader_exports_nothing(self):
+        nodes = self.enterContext(Cluster(3, {"cluster.shards": 1})).nodes
+
+        def find_leader(among):
+            return wait_for(lambda: next((node for node in among if node.metric("ternmq_store_leader")), None), "a leader", 60, 0.05)
+
+        def is_refused(path):
+            """The call waits in a paused leader's socket. It may still run before that learns of its successor."""
+            wait_for(lambda: all(ask(node, "GET", path)[0] == 200 for node in nodes), "an export on every node", 60, 0.1)
+            leader = find_leader(nodes)
+            others = [node for node in nodes if node is not leader]
+            with concurrent.futures.ThreadPoolExecutor(1) as pool:
+                leader.pause()
+                call = pool.submit(ask, others[0], "GET", path)
+                find_leader(others)
+                leader.process.send_signal(signal.SIGCONT)
+                status, answer, _ = call.result()
+            return status == 503 and "has no leader" in answer["message"]
+
+        self.fill(nodes[0], 1)
+        for path in ("/export/shards/0", "/export/sessions/d0"):
+            self.assertTrue(any(is_refused(path) for _ in range(10)), path)
+
     def test_compressed_files_and_pipes(self):
         old = self.start()
         saved = self.fill(old, 20)
@@ -637,6 +668,18 @@ class Backup(OwnBrokerTest):
         self.ctl(new, "restore", "-", stdin=piped)
         self.assertEqual(self.export(new), saved)
         self.assertEqual(sorted(os.listdir(os.path.dirname(self.file))), ["backup-lines", "backup.gz", "backup.zst"])
+
+    def test_a_restore_in_a_read_only_container(self):
+        script = 'mount -t tmpfs -o ro none /var/tmp && unset TMPDIR && exec "$@"'
+        container = ["unshare", "--map-root-user", "--mount", "sh", "-c", script, "sh"]
+        if subprocess.run([*container, "true"], capture_output=True, check=False).returncode:
+            self.skipTest("cannot create a mount namespace")
+        old, new, volume = self.start(), self.start(), os.path.dirname(self.file)
+        saved = self.fill(old, 3)
+        subprocess.run([*container, os.path.abspath(TERNCTL), "--endpoint", f"127.0.0.1:{new.admin_port}", "restore", "-"],
+                       input=self.ctl(old, "backup", "-"), text=True, cwd=volume, timeout=120, check=True)
+        self.assertEqual(self.export(new), saved)
+        self.assertEqual(os.listdir(volume), [])
 
     def test_lines_for_other_programs(self):
         broker = self.start()
