@@ -13,7 +13,7 @@ BENCHMARKS = {
     "cluster": "Three nodes, against RabbitMQ",
     "scale": "CPU time per message, load per thread and failover on 1 to 9 nodes, against an older release",
     "memory": "Memory of an empty node, a durable session, a subscription and a retained message",
-    "failover": "How long clients wait after one of three nodes crashes or hangs",
+    "failover": "How long clients wait after a node crashes, hangs or restarts",
     "bridge": "Bridge throughput against Mosquitto's, and a long bridge queue",
     "start": "Startup time and memory with many sessions",
     "hook": "CPU time per message with and without an intercepting hook",
