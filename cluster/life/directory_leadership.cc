@@ -83,8 +83,10 @@ void DirectoryLeadership::HandleRequest(const Word& request, std::uint64_t now_m
   } else if (const auto* profile = std::get_if<directory::ProfileEntry>(&request)) {
     Propose(*profile);
   } else if (const auto* order = std::get_if<Order>(&request)) {
+    // Each is judged with the effect of the one before, or two could remove the last two servers.
+    if (core().GetStatus().applied < last_order_) return;
     if (!WhyNot(directory_, order->node, order->duty).empty()) return;
-    Propose(directory::DrainEntry{order->node, order->duty});
+    last_order_ = Propose(directory::DrainEntry{order->node, order->duty}).value_or(last_order_);
   } else if (const auto* wish = std::get_if<Wish>(&request)) {
     RegisterNode({wish->name, wish->disk, wish->address, wish->boot, wish->version}, now_ms);
   }

@@ -82,6 +82,7 @@ class DirectoryLeadership final : private directory::Leader::Duties {
   directory::Leader leader_;
   std::uint64_t now_ms_ = 0;
   std::uint64_t next_tick_ms_ = 0;
+  raft::LogIndex last_order_;
   std::map<directory::DiskId, std::uint64_t> registering_since_ms_;
   std::deque<Read> reads_;
 };
