@@ -193,7 +193,7 @@ constexpr Setting<Settings> kNodeSettings[] = {
   {"cluster.expect", [](S& s) -> Field { return &s.cluster.expect; }, kPlain, {1, 5}, kRestart,
    "Number of nodes required to bootstrap a new cluster. With seeds it may be 1 only if this node is the only seed."},
   {"cluster.shards", [](S& s) -> Field { return &s.cluster.shards; }, kPlain, {1, 1024}, kRestart,
-   "Number of shards (Raft groups) for sessions and retained messages. Fixed when the data directory is created."},
+   "Number of shards (Raft groups) for sessions and retained messages. Later, twice the current number prepares ternctl cluster split."},
   {"cluster.store_leaders", [](S& s) -> Field { return &s.cluster.store_leaders; }, kPlain, {1, 1024}, kRestart,
    "Not needed: every shard has its own leader. A value above 1 only has the effect that cluster.replication_factor describes."},
   {"cluster.replication_factor", [](S& s) -> Field { return &s.cluster.replication_factor; }, kPlain, {1, 7}, kRestart,

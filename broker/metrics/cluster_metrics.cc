@@ -185,8 +185,6 @@ void AddClusterMetrics(Metrics& metrics, const replica::ClusterEnvironment& node
       "ternmq_cluster_reads_waiting",
       "Lease renewals and retained reads waiting for a quorum to confirm leadership (read index).",
       {}, controller.metrics().pending_reads);
-  metrics.AddGauge("ternmq_shards", "Shards of the cluster, each with its own leader.", {},
-                   [count = store.shards()] { return static_cast<double>(count); });
   metrics.AddGauge(
       "ternmq_slow_disk_demoted",
       "1 while this node avoids leadership because its disk is much slower than the others.", {},

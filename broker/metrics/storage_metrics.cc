@@ -95,7 +95,12 @@ void AddGroupMetrics(Metrics& metrics, const replica::ShardLoops& store) {
                    "1 while journal writes persistently take more than 200 ms, or one hangs.", {},
                    MakeHostFlagReader(
                        store, [](const group::Host& host) { return host.journal_slow().Value(); }));
-  for (std::uint32_t shard = 0; shard < store.shards(); ++shard) {
+  metrics.AddGauge("ternmq_shards", "Shards of the cluster, each with its own leader.", {},
+                   [&store] { return static_cast<double>(store.shards()); });
+  metrics.AddGauge("ternmq_shards_target",
+                   "Shards when the split in progress is complete; otherwise ternmq_shards.", {},
+                   [&store] { return static_cast<double>(store.target_shards()); });
+  for (std::uint32_t shard = 0; shard < store.map().capacity; ++shard) {
     const group::GroupGauges& gauges = admin::GetShardGroups(store.OfShard(shard)).gauges(shard);
     const admin::Labels label{{"group", std::to_string(shard + 1)}};
     metrics.AddGauge("ternmq_raft_leader", "1 if this node is the leader of the Raft group.", label,

@@ -14,6 +14,7 @@
 #include "broker/admin/handlers/dynamic_security.h"
 #include "broker/admin/handlers/hook_calls.h"
 #include "broker/admin/handlers/quorum_calls.h"
+#include "broker/admin/handlers/split_calls.h"
 #include "broker/admin/handlers/topic_metrics_calls.h"
 #include "broker/admin/search/coordinator.h"
 #include "broker/admin/sinks/sink_calls.h"
@@ -121,12 +122,19 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
               replica::AlignToWallClock(
                   std::chrono::nanoseconds(settings.storage.group_commit).count()),
               peers_->environment(),
-              FormatsOf(settings.cluster)},
+              FormatsOf(settings.cluster),
+              replica::PlanShardCapacity(storage.data(), settings.cluster.shards,
+                                         /*is_standalone=*/peers_->environment() == nullptr)},
              [this](net::Loop& loop, group::Transport* transport) {
                return std::make_unique<replica::ShardGroups>(loop, storage_.backing(),
                                                              peers_->GetGroupPeers(transport));
              }),
       admin_(admin_port ? std::move(admin_port) : std::make_unique<AdminPort>(settings)) {
+  if (settings.cluster.shards != store_.map().capacity) {
+    log::Warn(
+        "cluster.shards is ignored; set it to the current number, or to twice that for a split",
+        {{"configured", settings.cluster.shards}, {"shards", store_.shards()}});
+  }
   peers_->Attach(store_);
   authority_.UseAccounts(accounts_.source());
   store_.WatchResources(pressure_, disk_);
@@ -195,14 +203,14 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
       admin::StoreClient::Environment{store_, sessions_, epochs_, index_, settings.mqtt,
                                       RandomSeed()},
       disk_, accounts_.source());
-  cluster_ = std::make_unique<admin::Cluster>(calls_->name(), store_.shards(),
+  cluster_ = std::make_unique<admin::Cluster>(calls_->name(), store_.map(), store_.shared().shards,
                                               peers_->MakeNodeList(calls_->name()));
   rebalance_ = std::make_unique<admin::RebalanceService>(*cluster_);
   accounts_.Attach({calls_.get(), peers_->lease(), storage.has_account_group(),
                     [this] { return storage_.RecordAccountGroup(); },
                     [this](const std::string& user_name) { return HasOtherLogin(user_name); },
                     [this](const auth::User& user) { return MayBecomeGlobal(user); }});
-  disk_.SetFanOut(store_.shards(), reactors_.size());
+  disk_.SetFanOut(store_.map().capacity, reactors_.size());
   MakeDefinitionServices();
   std::vector<std::string> problems;  // in the log
   SetBanFile(settings.limits.ban_file);
@@ -517,6 +525,7 @@ void Node::AddCalls() {
   admin::AddHookCalls(settings_.hooks, hooks_, cluster);
   admin::AddSearchCalls(*calls_, cluster);
   admin::AddShardCalls(sources, cluster);
+  admin::AddSplitCalls(*calls_, settings_, *memory_watch_, cluster);
   admin::AddSinkCalls(*calls_, sinks_, *definitions_, cluster);
   admin::AddStatusCalls(sources, cluster);
   admin::AddStreamBackupCalls(*calls_, cluster);

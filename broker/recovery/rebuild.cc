@@ -47,7 +47,7 @@ class Rebuilder {
 
   Status Run() {
     Status status = RebuildMetadata();
-    for (std::uint32_t number = 0; number < target_.identity().shards; ++number) {
+    for (std::uint32_t number = 0; number < report_.shards; ++number) {
       if (status.ok()) status = RebuildShard(number);
       if (status.ok()) status = RewindOutboxSources(table::ShardId(number + 1));
     }
@@ -101,6 +101,9 @@ class Rebuilder {
     replica::Shard shard(options_.limits);
     LogEnd end;
     if (Status status = ReplayShard(stored_, number, shard, end); !status.ok()) return status;
+    if (Status status = FinishSplits(number, target_.identity().shards, report_.shards, shard);
+        !status.ok())
+      return status;
     replica::Applied applied;
     for (const replica::Incarnation incarnation : shard.Lives()) {
       const replica::LoseConnectionsEntry lose{incarnation, UINT32_MAX, options_.wall_time_ms};
@@ -132,7 +135,8 @@ class Rebuilder {
       if (from < report_.last_outbox.size()) RewindTaken(report_.last_outbox[from], taken);
     }
     // Whatever state the shard was in, its first leader converts it for the new directory.
-    counts.sealed_attempt = 0;
+    // A cluster that began with one shard needs no conversion, and has a seal only from its splits.
+    if (target_.identity().shards > 1 || report_.shards == 1) counts.sealed_attempt = 0;
     FieldWriter out;
     table::Batch batch = target_.tables().NewBatch(shard);
     batch.Put(table::Table::kShard, {}, replica::EncodeRow(out, counts));

@@ -106,6 +106,18 @@ Status ReplayShard(const StoredGroups& stored, std::uint32_t number, replica::Sh
       [&] { return shard.Load(stored.tables, table::ShardId(number + 1), false); }, apply, end);
 }
 
+Status FinishSplits(std::uint32_t number, std::uint32_t bootstrap_shards, std::uint32_t shards,
+                    replica::Shard& shard) {
+  replica::Applied applied;
+  for (std::uint32_t child = bootstrap_shards; child < shards; ++child) {
+    if (directory::GetParent(bootstrap_shards, child) != number) continue;
+    const replica::SplitEntry forget{bootstrap_shards, child, 0, UINT32_MAX};
+    const std::vector<std::uint8_t> entry = replica::EncodeEntry({shard.now_ms(), forget});
+    if (Status status = shard.Apply(std::span(entry), applied); !status.ok()) return status;
+  }
+  return {};
+}
+
 Status VerifyTables(const table::Engine& tables) {
   constexpr std::size_t kChunkBytes = std::size_t{1} << 20U;
   std::vector<std::uint8_t> chunk;

@@ -43,6 +43,11 @@ Status ReplayMetadata(const StoredGroups& stored, Metadata& metadata, LogEnd& en
 Status ReplayShard(const StoredGroups& stored, std::uint32_t number, replica::Shard& shard,
                    LogEnd& end);
 
+// Removes the sessions that the shard's children among `shards` shards have taken over, whether its
+// own log has come so far or not.
+Status FinishSplits(std::uint32_t number, std::uint32_t bootstrap_shards, std::uint32_t shards,
+                    replica::Shard& shard);
+
 // Reads every row, including those that a start leaves on disk, to verify the checksums.
 Status VerifyTables(const table::Engine& tables);
 

@@ -43,9 +43,17 @@ Status MakeReport(const StoredGroups& stored, const home::Identity& identity,
   report.last_stream_id = metadata.definitions.last_id;
   report.log_position = end.index;
   report.uncommitted = end.uncommitted;
-  for (std::uint32_t number = 0; number < identity.shards; ++number) {
+  const auto states = stored.tables.Shards();
+  report.shards = std::max(identity.shards, states.empty() ? 0 : states.rbegin()->first.raw());
+  for (std::uint32_t number = 0; number < report.shards; ++number) {
     replica::Shard shard(limits);
     if (Status status = ReplayShard(stored, number, shard, end); !status.ok()) return status;
+    // A frozen shard still has its child's sessions, and splits again in the new cluster.
+    if (const auto& split = shard.split();
+        split && split->stage != replica::ShardSplit::Stage::kFrozen)
+      report.shards = std::max(report.shards, split->child + 1);
+    if (Status status = FinishSplits(number, identity.shards, report.shards, shard); !status.ok())
+      return status;
     if (end.index == 0) {
       report.lost_shards.push_back(number);
     } else if (!IsShardVoter(metadata.directory, identity.directory, number)) {
@@ -73,7 +81,7 @@ std::string FormatReport(const home::Identity& identity, const Report& report) {
       << "  members to exclude: " << JoinWithCommas(report.other_members) << "\n"
       << "  log position: " << report.log_position << "\n"
       << "\nKept:\n"
-      << "  shards: " << identity.shards - report.lost_shards.size() << " of " << identity.shards
+      << "  shards: " << report.shards - report.lost_shards.size() << " of " << report.shards
       << "\n"
       << "  durable sessions: " << report.sessions << "\n"
       << "  queued messages: " << report.queued << "\n"

@@ -12,6 +12,7 @@ namespace tern::recovery {
 
 struct Report {
   std::vector<std::string> other_members;
+  std::uint32_t shards = 0;                    // as far as this node's data shows their splits
   std::vector<std::uint32_t> lost_shards;      // the node has nothing of them
   std::vector<std::uint32_t> outdated_shards;  // it has data, but was no voter
   std::vector<std::uint64_t> last_outbox;      // by shard: the last number that its outbox gave

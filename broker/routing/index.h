@@ -32,6 +32,7 @@
 // Life: made before the loops, destroyed after them; its domain outlives it.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -151,6 +152,13 @@ class Index {
   [[nodiscard]] Stamp Now() const noexcept;
   // Returns a new stamp. A match that begins after reading it sees all changes before this call.
   Stamp AdvanceStamp();
+  // The index has routes for the sessions of so many shards; 0 unless shards can split. Read it
+  // between the two readings of the stamp around a match. Setting it advances the stamp.
+  [[nodiscard]] std::uint16_t routed_shards() const noexcept { return routed_shards_; }
+  void SetRoutedShards(std::uint16_t shards) {
+    routed_shards_ = shards;
+    AdvanceStamp();
+  }
   // Rises with each batch of changes. While it stays as it was read before a match, an online
   // reader may reuse that result instead of matching again, also after a quiet point.
   [[nodiscard]] std::uint64_t GetVersion() const noexcept;
@@ -183,6 +191,7 @@ class Index {
  private:
   class Impl;
   std::unique_ptr<Impl> impl_;
+  std::atomic<std::uint16_t> routed_shards_ = 0;
 };
 
 }  // namespace tern::routing

@@ -23,4 +23,16 @@ namespace tern::routing {
   return static_cast<std::uint32_t>(((HashText(text) >> 32) * shards) >> 32);
 }
 
+// The shard of a client ID among `shards` shards that descend from `bootstrap` ones. Each split
+// gives the upper half of a shard's hashes to its child (cluster/directory/shard_family.h).
+[[nodiscard]] constexpr std::uint32_t ShardOfClient(std::string_view client_id,
+                                                    std::uint32_t bootstrap, std::uint32_t shards) {
+  const std::uint64_t hash = HashText(client_id) >> 32;
+  auto shard = static_cast<std::uint32_t>(hash * bootstrap >> 32);
+  for (std::uint32_t count = bootstrap; shard + count < shards; count *= 2) {
+    if ((hash * count >> 31 & 1U) != 0) shard += count;
+  }
+  return shard;
+}
+
 }  // namespace tern::routing

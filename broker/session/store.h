@@ -84,7 +84,8 @@ struct Origin {
   std::uint32_t client_hash = 0;
   // Only a route template has matched, so the shard's leader finds out whether anybody subscribes.
   bool is_unconfirmed = false;
-  RetainedVersion version = {};  // of the stored value, if the message is its live copy
+  std::uint16_t routed_shards = 0;  // routing::Index::routed_shards() at the match; not forwarded
+  RetainedVersion version = {};     // of the stored value, if the message is its live copy
 };
 
 // Names a request of a connection to which an answer is owed.

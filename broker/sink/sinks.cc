@@ -15,7 +15,7 @@ constexpr std::uint64_t kCallIdsPerThread = std::uint64_t{1} << 44U;
 }  // namespace
 
 Sinks::Sinks(replica::ShardLoops& store, std::uint64_t buffer_bytes)
-    : store_(store), buffer_bytes_(buffer_bytes), led_(store.shards()) {
+    : store_(store), buffer_bytes_(buffer_bytes), led_(store.map().capacity) {
   store.first().loop().AddTurnHook(*this);
   store.first().store().node().on_sink_reply =
       [this](const std::shared_ptr<const streams::Reply>& reply) {

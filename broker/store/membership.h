@@ -7,6 +7,7 @@
 #include <string>
 
 #include "broker/store/protocol/live_nodes.h"
+#include "cluster/raft/membership.h"
 #include "cluster/raft/types.h"
 
 namespace tern::wire {
@@ -51,6 +52,11 @@ class Membership {
                           const std::string& /*part*/) {}
   // For the tenancy::Ledger of another node. It may be lost.
   virtual void SendUsageReport(Incarnation /*to*/, std::span<const std::uint8_t> /*report*/) {}
+  // Asks for a step of a split (directory::SplitStep), which Store::SetShards() then confirms. It
+  // may be lost, and changes nothing unless it is the next one.
+  virtual void ReportSplit(std::uint32_t child, bool finishes) = 0;
+  // The replicas with which the shard begins that has been placed.
+  [[nodiscard]] virtual raft::Membership GetFirstMembers(std::uint32_t child) const = 0;
   // At the end of each turn: sends what was written for other nodes.
   virtual void Flush() {}
 };

@@ -153,7 +153,11 @@ void RequestGate::AddMissedGroups(request::Publish& publish) {
     if (!matched.shared() || std::ranges::any_of(publish.slots, names_group)) continue;
     for (const routing::SharedDestination& members : matched.group()) {
       if (members.destination.kind() != routing::Destination::Kind::kShard) continue;
-      const std::uint32_t candidate = session::SectionOf(members.destination);
+      // The match has made no request for a shard that was not routed yet. Its parent passes on.
+      const ShardMap& map = routes_.map();
+      const std::uint32_t candidate =
+          map.GetAncestor(session::SectionOf(members.destination),
+                          std::max<std::uint32_t>(publish.origin.routed_shards, map.at_start));
       if (!routes_.HadCatchAll(candidate, publish.stamp)) continue;
       if (candidate == shard) publish.slots.push_back({matched.slot(), 0});
       break;

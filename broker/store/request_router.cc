@@ -62,7 +62,7 @@ void RequestRouter::SubmitFromLeader(std::uint32_t shard, Request&& request) {
 }
 
 void RequestRouter::SubmitTo(std::uint32_t shard, Request&& request) {
-  if (range_.Contains(shard)) return store_.shard(shard).Submit(std::move(request));
+  if (range_.Contains(shard)) return splits_.Submit(shard, std::move(request));
   const std::uint32_t loop = range_.LoopOf(shard);
   const bool is_for_self = shard == kToPeers && std::get<request::Publish>(request).to.number() ==
                                                     node_.nodes.self().raw();
@@ -73,6 +73,11 @@ void RequestRouter::SubmitTo(std::uint32_t shard, Request&& request) {
 void RequestRouter::CallStream(net::ConnectionHandle sender, streams::Call&& call) {
   const auto shared = std::make_shared<const streams::Call>(std::move(call));
   SubmitTo(shared->shard, request::StreamCall{sender, shared});
+}
+
+void RequestRouter::Divide(std::uint32_t child) {
+  splits_.Divide(
+      child, [this](net::ConnectionHandle connection) { return held_ends_.contains(connection); });
 }
 
 void RequestRouter::Flush(std::uint64_t now_ms) {
@@ -91,6 +96,7 @@ void RequestRouter::DropRequests() {
   scanner_.Clear();
   floors_.Clear();
   partition_flags_.Clear();
+  splits_.Clear();
 }
 
 // ---- Connections ------------------------------------------------------------------------------
@@ -98,6 +104,7 @@ void RequestRouter::DropRequests() {
 // Neither the will nor the client's next connection, on any node, may overtake its messages (G4).
 bool RequestRouter::Prepare(std::uint32_t shard, request::End& request) {
   const net::ConnectionHandle connection = request.end.connection;
+  splits_.DropWaiting(connection);
   if (shard != request.home) return PrepareFence(shard, connection, request.home);
   scanner_.Cancel(connection);
   floors_.FinishNow(connection);
@@ -115,7 +122,9 @@ bool RequestRouter::PrepareFence(std::uint32_t shard, net::ConnectionHandle conn
     });
     return false;
   }
-  if (store_.shard(shard).HasTakenAll(connection)) {
+  // In the shard that has the session for now, a fence would end it. The End itself follows there.
+  if (shard >= node_.shards || shard == node_.map.GetAncestor(home, node_.shards) ||
+      store_.shard(shard).HasTakenAll(connection)) {
     ReportFence(connection, home);
     return false;
   }
@@ -260,6 +269,7 @@ bool RequestRouter::Intercept(Event& event, event::StreamReply& body) {
 }
 
 void RequestRouter::Deliver(Event&& event) {
+  if (splits_.Absorb(event)) return;
   if (!Visit([&](auto& body) { return this->Intercept(event, body); }, event.body))
     clients_.Submit(std::move(event));
 }

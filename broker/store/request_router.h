@@ -23,6 +23,7 @@
 #include "broker/store/retained/floor_reader.h"
 #include "broker/store/retained/retained_scanner.h"
 #include "broker/store/shard_links.h"
+#include "broker/store/split/split_router.h"
 
 namespace tern::replica {
 
@@ -43,6 +44,9 @@ class RequestRouter {
   void CallStream(net::ConnectionHandle sender, streams::Call&& call);
   // From a shard, another node or another thread.
   void Deliver(Event&& event);
+  // See SplitRouter.
+  void Divide(std::uint32_t child);
+
   // Sends the reads of floors that have gathered.
   void Flush(std::uint64_t now_ms);
   // This node's incarnation has ended, and with it all connections.
@@ -105,6 +109,7 @@ class RequestRouter {
   RetainedScanner scanner_;
   FloorReader floors_;
   PartitionFlags partition_flags_;
+  SplitRouter splits_{store_, node_};
   ConnectionMap<HeldEnd> held_ends_;
   ConnectionMap<OpenFences> fences_;  // in the shards of this thread
   // A local leader's request carries a ticket of this node instead of its own.

@@ -1,5 +1,8 @@
 // Chooses the shard for each request of one reactor, and remembers where each connection has
 // written, so that its end follows its messages (G4).
+//
+// It chooses as if every split that the process has room for had happened. The shard's thread knows
+// which have, and gives a request to the shard's ancestor meanwhile (SplitRouter).
 #pragma once
 
 #include <bit>
@@ -21,7 +24,10 @@ class ShardChooser {
   // In place of a shard: the request is dropped, and counted.
   static constexpr std::uint32_t kOrphaned = kToPeers - 1;
 
-  ShardChooser(const ShardMap& map, bool has_peers) : map_(map), has_peers_(has_peers) {}
+  ShardChooser(const ShardMap& map, bool has_peers)
+      : map_(map),
+        family_step_(directory::GetLastDoubling(map.shards, map.at_start)),
+        has_peers_(has_peers) {}
 
   // Calls `send` with a shard and the request; before an End, also with each of its fences.
   template <typename Send>
@@ -61,10 +67,12 @@ class ShardChooser {
     Client* const client = Find(connection);
     if (client == nullptr) return shard;
     if (client->is_orphan != 0) return kOrphaned;
-    if (shard < Client::kUsedBits) {
-      client->used |= (std::uint64_t{1} << shard) & ((std::uint64_t{1} << Client::kUsedBits) - 1);
-    } else if (shard != kToPeers) {
-      high_used_[connection].insert(shard);
+    if (shard == kToPeers) return shard;
+    const std::uint32_t first = shard < family_step_ ? shard : shard % family_step_;
+    if (first < Client::kUsedBits) {
+      client->used |= (std::uint64_t{1} << first) & ((std::uint64_t{1} << Client::kUsedBits) - 1);
+    } else {
+      high_used_[connection].insert(first);
     }
     return shard;
   }
@@ -81,18 +89,22 @@ class ShardChooser {
       send(shard, request::End{{connection, false, {}, 0}, request.home});
       ++request.fences;
     };
+    // A child may have had a copy of what went to its parent.
+    const auto fence_family = [&](std::uint32_t first) {
+      for (std::uint32_t shard = first; shard < map_.capacity; shard += family_step_) fence(shard);
+    };
     for (std::uint64_t used = client.mapped().used; used != 0; used &= used - 1) {
-      fence(static_cast<std::uint32_t>(std::countr_zero(used)));
+      fence_family(static_cast<std::uint32_t>(std::countr_zero(used)));
     }
     if (const auto high = high_used_.extract(connection)) {
-      for (const std::uint32_t shard : high.mapped()) fence(shard);
+      for (const std::uint32_t shard : high.mapped()) fence_family(shard);
     }
     // Its messages of QoS 0 for other nodes have not passed here.
     if (has_peers_ && request.end.has_published) fence(kToPeers);
   }
 
   std::uint32_t Choose(request::Claim& request) {
-    const std::uint32_t home = map_.ShardOfClient(request.claim->client_id);
+    const std::uint32_t home = map_.ShardOfClient(request.claim->client_id, map_.capacity);
     clients_[request.claim->connection] = {static_cast<std::uint16_t>(home), 0, 0};
     last_ = nullptr;
     return home;
@@ -130,6 +142,7 @@ class ShardChooser {
   }
 
   const ShardMap map_;
+  const std::uint32_t family_step_;  // between a shard and its descendants in this process
   const bool has_peers_;
   ConnectionTree<Client> clients_;  // from the claim to the end
   ConnectionTree<Client>::value_type* last_ = nullptr;

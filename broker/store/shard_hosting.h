@@ -18,7 +18,7 @@ namespace tern::replica {
 
 class ShardHosting : public ShardHost {
  public:
-  // The number of shards of the cluster, fixed at bootstrap.
+  // The number of shards at bootstrap.
   [[nodiscard]] virtual std::uint32_t shards() const = 0;
   // Which life of the node this is.
   [[nodiscard]] virtual std::uint64_t boot() const = 0;

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "broker/store/request_count.h"
+#include "broker/store/split/shard_splitter.h"
 #include "broker/store/store.h"
 #include "storage/base/log.h"
 
@@ -33,10 +34,10 @@ ShardReplica::ShardReplica(const Environment& environment, std::uint32_t shard)
       shard_(shard),
       leader_(environment.node, shard),
       proxy_(nodes_.self(), client_events_, environment.node.counters,
-             DivideSlice(environment.node.options.slice_items, environment.node.map.shards),
-             DivideBacklog(environment.node.map.shards)),
+             DivideSlice(environment.node.options.slice_items, environment.node.map.capacity),
+             DivideBacklog(environment.node.map.capacity)),
       streams_(shard, environment.node.map.shards, environment.port, *this, environment.bodies),
-      server_(streams_, environment.node.counters, DivideBacklog(environment.node.map.shards)) {}
+      server_(streams_, environment.node.counters, DivideBacklog(environment.node.map.capacity)) {}
 
 // ---- Input ------------------------------------------------------------------------------------
 
@@ -87,8 +88,9 @@ void ShardReplica::Tick(std::int64_t now_ms) {
 }
 
 void ShardReplica::Run(bool has_lease) {
-  may_lead_ =
-      environment_.membership.MayLead(shard_) && (is_elected_ || MayBeginLeading(has_lease));
+  may_lead_ = environment_.membership.MayLead(shard_) &&
+              (is_elected_ || MayBeginLeading(has_lease)) &&
+              environment_.splitter.MayLead(shard_, leader_.view().state().split());
   UpdateRole();
   ConnectProxy();
   const bool leads = leader_.GetStatus().leads;
@@ -226,6 +228,14 @@ void ShardReplica::EndLeadership() {
   MarkDue();
 }
 
+void ShardReplica::Split(ShardReplica& child, const ShardProxy::Division& division) {
+  EndLeadership();
+  DrainOutput();
+  LeaveRemoteLeader();
+  proxy_.Split(child.proxy_, division);
+  child.MarkDue();
+}
+
 void ShardReplica::UpdateRole() {
   const bool should_lead = may_lead_ && raft_term_.has_value();
   if (std::exchange(is_elected_, should_lead) == should_lead) return;
@@ -256,7 +266,8 @@ void ShardReplica::ServeNodes() {
   if (!is_announced_) Announce();
   // A node that lacks a shard's routes publishes to all shards, and only the first one with members
   // of a shared group may choose one (G2). So this one must know the routes of the others.
-  if (is_announced_ && !is_serving_ && remote_ == nullptr && !environment_.routes.has_catch_all()) {
+  if (is_announced_ && !is_serving_ && remote_ == nullptr && exists() &&
+      !environment_.routes.has_catch_all()) {
     is_local_ = is_serving_ = has_unserved_nodes_ = true;
     resumed_.reset();
     proxy_.SetLeader(this);
@@ -300,7 +311,7 @@ void ShardReplica::Follow(const std::string& node, std::uint64_t term) {
 // A shard forgets the request numbers of an incarnation that has ended, and its next leader may not
 // have heard of that end. So requests are repeated only under a lease (G2).
 void ShardReplica::ConnectProxy() {
-  if (remote_ == nullptr || proxy_.has_leader()) return;
+  if (remote_ == nullptr || proxy_.has_leader() || !exists()) return;
   if (proxy_.unanswered().Value() == 0 || environment_.membership.HasLease())
     proxy_.SetLeader(remote_.get());
 }

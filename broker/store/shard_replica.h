@@ -28,6 +28,7 @@ namespace tern::replica {
 
 class RequestRouter;
 class RouteExchange;
+class ShardSplitter;
 
 class ShardReplica final : private ShardProxy::Transport, private wire::Taker, private PageTaker {
  public:
@@ -42,6 +43,7 @@ class ShardReplica final : private ShardProxy::Transport, private wire::Taker, p
     BodyEnvironment& bodies;
     ShardScheduler& scheduler;
     ShardLinks& links;
+    const ShardSplitter& splitter;
     wire::StreamPort* port;
     // Lets a simulator plant faults.
     void (*edit_output)(LeaderOutput& output) = nullptr;
@@ -85,6 +87,9 @@ class ShardReplica final : private ShardProxy::Transport, private wire::Taker, p
   // If this node may still lead, the next Run() begins a new leadership.
   void EndLeadership();
 
+  // The shard has split, and every leadership before that is over. See ShardProxy::Split().
+  void Split(ShardReplica& child, const ShardProxy::Division& division);
+
   // For the ShardMachine. SetRaftTerm() is empty while this node does not lead the group.
   void SetRaftTerm(std::optional<raft::Term> term);
   void ReportHash(raft::LogIndex index, const Applied& applied) {
@@ -95,6 +100,9 @@ class ShardReplica final : private ShardProxy::Transport, private wire::Taker, p
 
   // The other nodes have been told that this one leads.
   [[nodiscard]] bool leads() const { return is_announced_; }
+  // It leads, and every node has resumed its connections.
+  [[nodiscard]] bool has_finished_failover() const { return is_failover_finished_; }
+  [[nodiscard]] const std::optional<raft::Term>& raft_term() const { return raft_term_; }
   // The proxy sends to the local leader. Any thread.
   [[nodiscard]] bool is_local() const { return is_local_; }
   // Empty if this node leads, or no leader is known.
@@ -121,6 +129,8 @@ class ShardReplica final : private ShardProxy::Transport, private wire::Taker, p
   void AcceptRemoteEvent(Event&& event);
 
   [[nodiscard]] bool MayBeginLeading(bool has_lease) const;
+  // A new shard elects a leader and advertises its routes before this.
+  [[nodiscard]] bool exists() const { return shard_ < environment_.node.shards; }
   void UpdateRole();
   void Announce();
   void ServeNodes();

@@ -13,6 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/life/shard_range.h"
+
 namespace tern::replica {
 
 class ShardScheduler {
@@ -21,9 +23,8 @@ class ShardScheduler {
   // With many shards the interval grows, so that sweeps take a fixed share of the thread.
   static constexpr std::uint64_t kSweptShardsPerMs = 10;
 
-  // For the shards in [first, end).
-  explicit ShardScheduler(std::uint32_t end, std::uint32_t first = 0)
-      : first_(first), states_(end) {}
+  explicit ShardScheduler(const life::ShardRange& range)
+      : shards_(range.List()), states_(range.shards) {}
 
   void MarkDue(std::uint32_t shard) {
     if (states_[shard].is_due) return;
@@ -47,9 +48,8 @@ class ShardScheduler {
     is_sweep_ = now_ms >= std::min(deadline_ms_, next_sweep_ms_);
     if (!is_sweep_) return;
     deadline_ms_ = UINT64_MAX;
-    next_sweep_ms_ =
-        now_ms + std::max(kSweepIntervalMs, (states_.size() - first_) / kSweptShardsPerMs);
-    for (std::uint32_t shard = first_; shard < states_.size(); ++shard) MarkDue(shard);
+    next_sweep_ms_ = now_ms + std::max(kSweepIntervalMs, shards_.size() / kSweptShardsPerMs);
+    for (const std::uint32_t shard : shards_) MarkDue(shard);
   }
   // The shards to run now. Each stays due until MarkDone(). Valid until the next call.
   [[nodiscard]] std::span<const std::uint32_t> TakeDue() {
@@ -74,7 +74,7 @@ class ShardScheduler {
     bool is_kept = false;
   };
 
-  const std::uint32_t first_;
+  const std::vector<std::uint32_t> shards_;
   std::vector<State> states_;
   std::vector<std::uint32_t> due_;
   std::vector<std::uint32_t> running_;

@@ -19,11 +19,20 @@ namespace tern::replica {
 struct SharedState : SharedByLeaders {
   SharedState(routing::Index& subscriptions, const ShardMap& shard_map,
               std::uint32_t loop_count = 1, std::size_t slice_items = kSliceItems)
-      : SharedByLeaders(shard_map.shards, loop_count),
+      : SharedByLeaders(shard_map, loop_count),
         index(subscriptions),
         map(shard_map),
         loops(loop_count),
-        routes(index, map.shards, slice_items) {}
+        routes(index, map, slice_items),
+        counters(map.capacity) {}
+
+  // A shard shares its loop with the children that it may still get. Retained messages and streams
+  // are in the first shards, so those are spread first.
+  [[nodiscard]] life::ShardRange GetRange(std::uint32_t loop) const {
+    std::uint32_t period = map.shards;
+    while (period < loops) period *= 2;
+    return life::ShardRange(period, loops, loop, map.capacity);
+  }
 
   // See session::Store.
   [[nodiscard]] bool NeedsRetainedFloor() const { return has_versioned_writes.Value() != 0; }
@@ -42,6 +51,11 @@ struct SharedState : SharedByLeaders {
   const std::shared_ptr<BodyPool> bodies = std::make_shared<BodyPool>();
   // The highest life::DirectoryView::generation of any thread.
   std::atomic<std::uint64_t> generation = 0;
+  // The highest NodeContext::shards of any thread, and their number when the doubling is complete.
+  std::atomic<std::uint32_t> shards = map.at_start;
+  std::atomic<std::uint32_t> target_shards = map.at_start;
+  // In place of a directory, on a standalone node: twice the shards, and 1 if the next is placed.
+  std::atomic<std::uint32_t> split_steps = 2 * map.at_start;
   Gauge held_requests;  // by the reactors' gates
 
   // Fixed before the first turn.

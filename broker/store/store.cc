@@ -14,6 +14,13 @@ namespace {
 // entries share a write to the journal.
 constexpr int kRoundsMax = 4;
 
+template <typename Number>
+void RaiseTo(std::atomic<Number>& shared, Number value) {
+  Number known = shared;
+  while (known < value && !shared.compare_exchange_weak(known, value)) {
+  }
+}
+
 }  // namespace
 
 Store::Store(const Environment& environment, const StoreOptions& options)
@@ -21,8 +28,7 @@ Store::Store(const Environment& environment, const StoreOptions& options)
       hosting_(environment.hosting),
       membership_(environment.membership),
       setup_(membership_.GetSetup()),
-      links_(*this, life::ShardRange(shared_.map.shards, shared_.loops,
-                                     static_cast<std::uint32_t>(shared_.stores.size()))),
+      links_(*this, shared_.GetRange(static_cast<std::uint32_t>(shared_.stores.size()))),
       node_{shared_,
             shared_.index,
             environment.settings,
@@ -42,14 +48,15 @@ Store::Store(const Environment& environment, const StoreOptions& options)
           hosting_,       router_,
           shared_.routes, range().is_first() ? routes_ : shared_.stores.front()->routes(),
           bodies_,        scheduler_,
-          links_,         setup_.port} {
+          links_,         splitter_,
+          setup_.port} {
   shared_.stores.push_back(this);
   node_.queue_memory = options.queue_memory;
   node_.before_route_removal = std::bind_front(&RouteTable::KeepOwnRoute, &shared_.routes);
-  for (std::uint32_t number = range().first; number < range().end; ++number) {
+  for (const std::uint32_t number : range().List()) {
     shards_.push_back(std::make_unique<ShardReplica>(shard_environment_, number));
     view_.Add(shards_.back()->leader().view());
-    shared_.counters.push_back(&view_.own().back().counters());
+    shared_.counters[number] = &view_.OfShard(number).counters();
   }
   publisher_.TraceWith(shards_.front()->leader().Edit().tracer());
   membership_.Attach(*this, hosting_);
@@ -70,7 +77,7 @@ RouteExchange::Environment Store::MakeRouteEnvironment() {
 
 void Store::AddGroups() {
   const SessionLimits limits = GetUnloggedLimits(node_.settings);
-  for (std::uint32_t number = range().first; number < range().end; ++number) {
+  for (const std::uint32_t number : range().List()) {
     hosting_.Add(number,
                  std::make_unique<ShardMachine>(
                      ShardLimits{limits.queue, limits.subscriptions, setup_.bootstrap_leaders},
@@ -130,7 +137,10 @@ void Store::RunShards(std::uint64_t now_ms) {
     if (range().is_first()) routes_.ReleaseWaiters(now_ms);
     router_.Flush(now_ms);
     is_unsettled_ = scheduler_.has_due();
-    for (const std::uint32_t number : scheduler_.TakeDue()) shard(number).Run(has_lease_);
+    for (const std::uint32_t number : scheduler_.TakeDue()) {
+      shard(number).Run(has_lease_);
+      splitter_.Run(number, now_ms);
+    }
   }
 }
 
@@ -162,11 +172,12 @@ std::uint64_t Store::GetNextTurnMs() const {
 // Each shard may keep an equal part, and whatever the others leave unused.
 void Store::ShareQueueMemory() {
   const std::int64_t used = shared_.Sum(&StoreCounters::queue_memory);
-  for (std::uint32_t number = range().first; number < range().end; ++number) {
+  for (std::uint32_t number = range().first; number < node_.shards;
+       number = range().GetNext(number)) {
     const auto others =
         static_cast<std::uint64_t>(used - shared_.counters[number]->queue_memory.Value());
     const std::uint64_t left = node_.queue_memory - std::min(node_.queue_memory, others);
-    shard(number).SetQueueMemory(std::max(left, node_.queue_memory / node_.map.shards));
+    shard(number).SetQueueMemory(std::max(left, node_.queue_memory / node_.shards));
   }
 }
 
@@ -207,9 +218,7 @@ void Store::RemoveNode(NodeNumber number) {
 
 void Store::BeginGeneration(std::uint64_t generation) {
   generation_ = generation;
-  std::uint64_t known = shared_.generation;
-  while (known < generation && !shared_.generation.compare_exchange_weak(known, generation)) {
-  }
+  RaiseTo(shared_.generation, generation);
   for (const auto& each : shards_) each->ForgetClients();
   router_.DropRequests();
   if (range().is_first()) routes_.Begin(0);
@@ -217,6 +226,23 @@ void Store::BeginGeneration(std::uint64_t generation) {
 }
 
 // ---- Settings ---------------------------------------------------------------------------------
+
+void Store::SetShards(std::uint32_t count, bool is_next_placed) {
+  if (count < node_.shards || (count == node_.shards && is_next_placed == is_splitting())) return;
+  splitter_.SetPlaced(is_next_placed);
+  RequestSweep();
+  shared_.routes.SetShards(count);
+  shared_.ledger.SetShards(count);
+  while (node_.shards < count) {
+    const std::uint32_t child = node_.shards++;
+    view_.SetShards(node_.shards);
+    if (range().Contains(child)) router_.Divide(child);
+    if (range().is_first()) log::Info("a shard has split", {{"shards", node_.shards}});
+  }
+  const std::uint32_t doubled = directory::GetLastDoubling(node_.map.shards, count);
+  RaiseTo(shared_.target_shards, is_next_placed || doubled < count ? 2 * doubled : count);
+  RaiseTo(shared_.shards, count);
+}
 
 void Store::SetFormat(directory::FormatVersion format, std::uint32_t required_seal) {
   node_.required_seal = required_seal;
@@ -243,9 +269,9 @@ void Store::RefreshAccess() {
 
 void Store::SetResourcePressure(std::uint64_t reclaim_bytes, bool is_disk_full,
                                 std::uint64_t disk_bytes) {
-  node_.disk_share_bytes = disk_bytes / node_.map.shards;
+  node_.disk_share_bytes = disk_bytes / node_.shards;
   if (std::exchange(node_.is_disk_full, is_disk_full) != is_disk_full) RequestSweep();
-  const std::uint64_t share = reclaim_bytes / node_.map.shards;
+  const std::uint64_t share = reclaim_bytes / node_.shards;
   if (std::exchange(node_.reclaim_bytes, share) != share) RequestSweep();
 }
 
@@ -257,7 +283,8 @@ void Store::BeginStop() {
 // ---- Lookups ----------------------------------------------------------------------------------
 
 bool Store::ServesAllShards() const {
-  return std::ranges::all_of(shards_, &ShardReplica::is_local);
+  return std::ranges::all_of(view_.ListOwn(),
+                             [this](std::uint32_t number) { return shard(number).is_local(); });
 }
 
 std::int64_t Store::CountUnanswered() const {
@@ -267,7 +294,7 @@ std::int64_t Store::CountUnanswered() const {
 }
 
 ShardEditor Store::EditShardOf(std::string_view client_id) {
-  ShardReplica& home = shard(node_.map.ShardOfClient(client_id));
+  ShardReplica& home = shard(view_.ShardOfClient(client_id));
   home.MarkDue();
   return home.leader().Edit();
 }

@@ -17,6 +17,7 @@
 #include "broker/store/shard_hosting.h"
 #include "broker/store/shard_replica.h"
 #include "broker/store/shared_state.h"
+#include "broker/store/split/shard_splitter.h"
 #include "broker/store/store_view.h"
 #include "broker/store/usage_collector.h"
 
@@ -69,8 +70,8 @@ class Store {
   [[nodiscard]] bool is_busy() const;
   // Otherwise it is due at this time of the loop; UINT64_MAX if never.
   [[nodiscard]] std::uint64_t GetNextTurnMs() const;
-  // Makes the next Run() look at all shards.
-  void RequestSweep() { scheduler_.RequestSweep(); }
+  // Makes the first Run() from `due_ms` on look at all shards.
+  void RequestSweep(std::uint64_t due_ms = 0) { scheduler_.RequestSweep(due_ms); }
   [[nodiscard]] bool is_sweep() const { return scheduler_.is_sweep(); }
 
   // For the Membership. The nodes include this one.
@@ -79,6 +80,9 @@ class Store {
   void RemoveNode(NodeNumber number);
   // This node's incarnation has ended, and with it all connections and their requests.
   void BeginGeneration(std::uint64_t generation);
+  // So many shards exist, and the parent of the next one is to split if that has been placed. A
+  // lower number than before changes nothing.
+  void SetShards(std::uint32_t count, bool is_next_placed);
   void SetFormat(directory::FormatVersion format, std::uint32_t required_seal);
 
   // The gate is asked before a will is published in somebody's name. Call again when its rules
@@ -97,17 +101,18 @@ class Store {
   [[nodiscard]] std::int64_t CountUnanswered() const;
   // The connection on this node that owns the client ID; null if there is none.
   [[nodiscard]] net::ConnectionHandle ConnectionOf(std::string_view client_id) const {
-    return shard(node_.map.ShardOfClient(client_id)).ConnectionOf(client_id);
+    return shard(view_.ShardOfClient(client_id)).ConnectionOf(client_id);
   }
   [[nodiscard]] ShardEditor EditShardOf(std::string_view client_id);
 
   [[nodiscard]] const life::ShardRange& range() const { return links_.range(); }
+  [[nodiscard]] bool is_splitting() const { return splitter_.is_placed(); }
   [[nodiscard]] const StoreView& view() const { return view_; }
-  // Those of range().
+  // Those of range(), also if they do not exist yet.
   [[nodiscard]] const ShardReplicas& own_shards() const { return shards_; }
   [[nodiscard]] ShardReplica& shard(std::uint32_t number) const {
     TERN_CHECK(range().Contains(number), "a shard is used on its own thread");
-    return *shards_[number - range().first];
+    return *shards_[range().GetPosition(number)];
   }
   [[nodiscard]] SharedState& shared() const { return shared_; }
   [[nodiscard]] NodeContext& node() { return node_; }
@@ -134,13 +139,14 @@ class Store {
   ShardLinks links_;
   NodeContext node_;
   BodyEnvironment bodies_;
-  ShardScheduler scheduler_{range().end, range().first};
+  ShardScheduler scheduler_{range()};
   session::Publisher publisher_;  // of messages from other nodes, for this one's ephemeral clients
   RouteExchange routes_{MakeRouteEnvironment()};
   RequestRouter router_;
+  ShardSplitter splitter_{*this, membership_, hosting_};
   ShardReplica::Environment shard_environment_;
   ShardReplicas shards_;
-  StoreView view_{range()};
+  StoreView view_{range(), shared_.map};
   UsageCollector usage_{node_, shards_, range()};
   RetainedUsageExchange retained_usage_{shared_.retained_budget, range()};
   std::uint64_t generation_ = 0;

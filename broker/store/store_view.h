@@ -3,6 +3,7 @@
 // Used on that thread, except for range() and shards().
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <span>
 #include <string_view>
@@ -17,20 +18,28 @@ namespace tern::replica {
 
 class StoreView {
  public:
-  explicit StoreView(const life::ShardRange& range) : range_(range) {}
+  StoreView(const life::ShardRange& range, const ShardMap& map)
+      : range_(range), map_(map), count_(map.at_start) {}
   void Add(const ShardView& shard) { shards_.push_back(shard); }
+  void SetShards(std::uint32_t count) { count_ = count; }
 
   [[nodiscard]] const life::ShardRange& range() const { return range_; }
-  // Those of range().
-  [[nodiscard]] std::span<const ShardView> own() const { return shards_; }
+  // Those of range() that exist, and their numbers.
+  [[nodiscard]] std::span<const ShardView> own() const {
+    return std::span(shards_).first(ListOwn().size());
+  }
+  [[nodiscard]] std::vector<std::uint32_t> ListOwn() const { return range_.List(shards()); }
   // Of the cluster.
-  [[nodiscard]] std::uint32_t shards() const { return range_.shards; }
+  [[nodiscard]] std::uint32_t shards() const { return count_; }
+  [[nodiscard]] std::uint32_t ShardOfClient(std::string_view client_id) const {
+    return map_.ShardOfClient(client_id, shards());
+  }
   [[nodiscard]] const ShardView& OfShard(std::uint32_t number) const {
     TERN_CHECK(range_.Contains(number), "a shard is read on its own thread");
-    return shards_[number - range_.first];
+    return shards_[range_.GetPosition(number)];
   }
   [[nodiscard]] const ShardView& OfClient(std::string_view client_id) const {
-    return OfShard(ShardOf(client_id, shards()));
+    return OfShard(ShardOfClient(client_id));
   }
   [[nodiscard]] const Shard& shard(std::uint32_t number) const { return OfShard(number).state(); }
   [[nodiscard]] std::int64_t now_ms() const { return shards_.front().now_ms(); }
@@ -45,6 +54,8 @@ class StoreView {
 
  private:
   const life::ShardRange range_;
+  const ShardMap map_;
+  std::atomic<std::uint32_t> count_;
   std::vector<ShardView> shards_;
 };
 

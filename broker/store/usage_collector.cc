@@ -33,13 +33,14 @@ void UsageCollector::Collect(const ShardScheduler& scheduler, std::uint64_t now_
   if (!scheduler.is_sweep() && !ledger.has_tenants() && !ledger.HasUncounted(range_.loop)) return;
   bool has_new_role = false;
   for (const std::uint32_t number : scheduler.active()) {
-    ShardReplica& shard = *shards_[number - range_.first];
-    has_new_role = has_new_role || is_led_[number] != shard.leads();
-    is_led_[number] = shard.leads();
+    ShardReplica& shard = *shards_[range_.GetPosition(number)];
+    const bool is_led = shard.leads() && number < node_.shards;
+    has_new_role = has_new_role || is_led_[number] != is_led;
+    is_led_[number] = is_led;
     // Bytes change with every message, and can wait for a sweep.
     TenantCounts* const counts = shard.leader().tenant_counts();
     if (counts != nullptr && (scheduler.is_sweep() || counts->has_new_counts())) {
-      counts->TakeChanges(shard.leads() ? &changes_ : nullptr);
+      counts->TakeChanges(is_led ? &changes_ : nullptr);
     }
   }
   if (has_new_role) ledger.RecountAll(range_.loop);
@@ -53,9 +54,10 @@ void UsageCollector::Collect(const ShardScheduler& scheduler, std::uint64_t now_
 void UsageCollector::Count(const std::string& tenant, std::uint64_t drops, std::uint64_t now_ms) {
   tenancy::ShardUsage sum;
   std::uint64_t coverage = 0;
-  for (std::uint32_t number = range_.first; number < range_.end; ++number) {
+  for (std::uint32_t number = range_.first; number < node_.shards;
+       number = range_.GetNext(number)) {
     if (!is_led_[number]) continue;
-    ShardLeader& leader = shards_[number - range_.first]->leader();
+    ShardLeader& leader = shards_[range_.GetPosition(number)]->leader();
     const tenancy::ShardUsage usage = leader.tenant_counts()->Get(tenant);
     for (const auto& [member, index] : tenancy::kShardFigures) sum.*member += usage.*member;
     const std::uint64_t in_streams = leader.stream_shares().GetChargedBytes(tenant);

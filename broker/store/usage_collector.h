@@ -16,7 +16,7 @@ namespace tern::replica {
 class UsageCollector {
  public:
   UsageCollector(NodeContext& node, const ShardReplicas& shards, const life::ShardRange& range)
-      : node_(node), shards_(shards), range_(range), is_led_(node.map.shards) {}
+      : node_(node), shards_(shards), range_(range), is_led_(node.map.capacity) {}
 
   void UpdateNodes(std::uint64_t now_ms);
   void UpdateStreams();

@@ -75,6 +75,7 @@ class Directory {
   void Do(const AdmitEntry& admit);
   void Do(const SectionEntry& section);
   void Do(const ProfileEntry& entry);
+  void Do(const SplitStep& step) { applied_.changed = placement_.Apply(step); }
 
   void AdoptAgreedFactor();
   void Judge(NodeRefusal refusal);

@@ -11,7 +11,8 @@ namespace tern::directory {
 namespace {
 
 constexpr std::size_t GetKindAt(std::size_t index) {
-  constexpr std::size_t kKinds[std::variant_size_v<Entry>] = {1, 2, 3, 4, 5, 6, 7, 10, 11, 12, 14};
+  constexpr std::size_t kKinds[std::variant_size_v<Entry>] = {1, 2,  3,  4,  5,  6,
+                                                              7, 10, 11, 12, 14, 16};
   return kKinds[index];
 }
 
@@ -90,6 +91,10 @@ void PutFields(FieldWriter& out, const ProfileEntry& entry) {
   out.Put(entry.node.raw());
   out.Put(entry.incarnation.raw());
   PutProfile(out, entry.profile);
+}
+
+void PutFields(FieldWriter& out, const SplitStep& step) {
+  PutSplitStep(out, step);
 }
 
 // ---- reading ----
@@ -190,6 +195,10 @@ void GetFields(FieldReader& in, ProfileEntry& entry) {
   entry.profile = GetProfile(in);
 }
 
+void GetFields(FieldReader& in, SplitStep& step) {
+  step = GetSplitStep(in);
+}
+
 template <std::size_t kIndex = 0>
 bool GetKind(FieldReader& in, std::size_t kind, Entry& entry) {
   if constexpr (kIndex < std::variant_size_v<Entry>) {
@@ -220,7 +229,20 @@ Profile GetProfile(FieldReader& in) {
   return profile;
 }
 
+void PutSplitStep(FieldWriter& out, const SplitStep& step) {
+  out.Put(step.child.raw());
+  out.Put(static_cast<std::uint8_t>(step.finishes));
+}
+
+SplitStep GetSplitStep(FieldReader& in) {
+  const ShardNumber child(in.Get<std::uint16_t>());
+  const auto finishes = in.Get<std::uint8_t>();
+  in.Demand(finishes <= 1);
+  return {child, finishes != 0};
+}
+
 std::uint8_t VersionOf(const Entry& entry) {
+  if (std::holds_alternative<SplitStep>(entry)) return 13;
   if (std::holds_alternative<ProfileEntry>(entry)) return 10;
   if (std::holds_alternative<SectionEntry>(entry)) return 5;
   const auto* const drain = std::get_if<DrainEntry>(&entry);

@@ -82,14 +82,15 @@ struct ProfileEntry {
   Profile profile;
 };
 
-// In the order of their kinds, from 1. Kinds 8 and 9 are reserved, and 13 belongs to
-// broker/accounts.
-using Entry = std::variant<FoundEntry, RegisterEntry, UpEntry, DownEntry, DrainEntry, LeaveEntry,
-                           PlaceEntry, SettingEntry, AdmitEntry, SectionEntry, ProfileEntry>;
+// In the order of their kinds, from 1. Kinds 8 and 9 are reserved, 13 belongs to broker/accounts,
+// and 15 to broker/streams.
+using Entry =
+    std::variant<FoundEntry, RegisterEntry, UpEntry, DownEntry, DrainEntry, LeaveEntry, PlaceEntry,
+                 SettingEntry, AdmitEntry, SectionEntry, ProfileEntry, SplitStep>;
 
 // The newest that this program reads. Each entry is written in the oldest version that has it, and
 // proposed only when every node understands that one (Nodes::CommonVersion).
-inline constexpr std::uint8_t kEntryVersion = 10;
+inline constexpr std::uint8_t kEntryVersion = 13;
 // Older cluster formats are read and converted, but never written.
 inline constexpr FormatVersion kOldestWrittenFormat(12);
 [[nodiscard]] std::uint8_t VersionOf(const Entry& entry);
@@ -99,6 +100,10 @@ inline constexpr FormatVersion kOldestWrittenFormat(12);
 // kCorrupt: these bytes are no entry. kNotSupported: a newer program wrote them; the sentence names
 // version and kind. `entry` means something only when the status is ok.
 Status DecodeEntry(std::span<const std::uint8_t> bytes, Entry& entry);
+
+// Shared by the entry and the membership message.
+void PutSplitStep(FieldWriter& out, const SplitStep& step);
+[[nodiscard]] SplitStep GetSplitStep(FieldReader& in);
 
 // Shared by the entry, the directory's state and the membership message.
 void PutProfile(FieldWriter& out, const Profile& profile);

@@ -183,6 +183,24 @@ void Leader::MoveShards() {
     candidates.push_back(MakeCandidate(node));
   }
   ProposeMoves(candidates);
+  if (!moving_) ContinueDoubling();
+}
+
+// A parent with a node that is gone is repaired first, because a split freezes its placement.
+void Leader::ContinueDoubling() {
+  const Placement& placement = directory_.placement();
+  const std::uint32_t child = placement.CountServingShards();
+  if (child == placement.GetTargetShards()) return;
+  const ShardPlace& parent = placement.shards()[GetParent(placement.bootstrap_shards(), child)];
+  const auto is_gone = [this](const Seat& seat) {
+    return directory_.nodes().Find(seat.node)->Gone();
+  };
+  if (std::ranges::none_of(parent.seats, is_gone))
+    OnSplitStep({ShardNumber(static_cast<std::uint16_t>(child))});
+}
+
+void Leader::OnSplitStep(const SplitStep& step) {
+  if (directory_.placement().Allows(step)) moving_ = duties_.Propose(step);
 }
 
 Candidate Leader::MakeCandidate(const Node& node) const {

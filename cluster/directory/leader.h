@@ -78,6 +78,8 @@ class Leader {
   // What was to come of a SectionChange has in one shard, as its leader says: a learner votes
   // (kPromote), or a replica has left the group (kWithdraw). Both are for good.
   void OnSeated(const PlaceChange& change);
+  // An operator begins a doubling, or a new shard is ready. The other splits begin by themselves.
+  void OnSplitStep(const SplitStep& step);
   // Rounds are confirmed in order; one confirms all before it.
   void Confirmed(std::uint64_t round, raft::LogIndex committed, std::uint64_t now_ms);
   // Group 0 has applied so far here.
@@ -115,6 +117,7 @@ class Leader {
   void BringUp(std::uint64_t now_ms);
   [[nodiscard]] bool AreLinksConfirmed(NodeId joiner) const;
   void MoveShards();
+  void ContinueDoubling();
   [[nodiscard]] Candidate MakeCandidate(const Node& node) const;
   void ProposeMoves(std::span<const Candidate> candidates);
   void CountApplied();

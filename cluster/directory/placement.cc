@@ -37,6 +37,7 @@ void Placement::Found(std::uint16_t shards, std::span<const NodeId> nodes) {
   TERN_CHECK(shards_.empty(), "a cluster is founded once");
   TERN_CHECK(!nodes.empty() && shards <= kShardsMax, "a founding has nodes and a bounded size");
   shards_.resize(shards);
+  bootstrap_shards_ = shards;
   for (std::size_t shard = 0; shard < shards; ++shard) {
     for (std::size_t i = 0; i < nodes.size(); ++i) {
       ShardPlace& place = shards_[shard];
@@ -77,6 +78,7 @@ bool Placement::Apply(const SectionChange& change) {
   if (!change.keeps && !HasOtherVoter(section, change.node)) return false;
   for (std::size_t shard = section.number; shard < shards_.size(); shard += section.count) {
     const Seat* const seat = shards_[shard].On(change.node);
+    if (IsFrozen(shard)) return false;
     const bool full = shards_[shard].seats.size() >= raft::kMembersMax;
     if (change.keeps && (seat == nullptr ? full : seat->leaving)) return false;
   }
@@ -93,6 +95,37 @@ bool Placement::Apply(const SectionChange& change) {
     }
   }
   return changed;
+}
+
+bool Placement::Allows(const SplitStep& step) const {
+  const std::uint32_t child = step.child.raw();
+  if (shards_.empty() || child != CountServingShards() || step.finishes != is_splitting_)
+    return false;
+  if (step.finishes) return true;
+  if (2 * GetLastDoubling(bootstrap_shards_, child) > kShardsMax) return false;
+  return std::ranges::all_of(shards_[GetParent(bootstrap_shards_, child)].seats,
+                             &Seat::IsLastingVoter);
+}
+
+bool Placement::Apply(const SplitStep& step) {
+  if (!Allows(step)) return false;
+  is_splitting_ = !step.finishes;
+  if (is_splitting_) {
+    ShardPlace place = shards_[GetParent(bootstrap_shards_, step.child.raw())];
+    shards_.push_back(std::move(place));
+  }
+  return true;
+}
+
+std::uint32_t Placement::GetTargetShards() const {
+  const auto placed = static_cast<std::uint32_t>(shards_.size());
+  if (placed == 0 || IsDoubling(bootstrap_shards_, placed)) return placed;
+  return 2 * GetLastDoubling(bootstrap_shards_, placed);
+}
+
+bool Placement::IsFrozen(std::size_t shard) const {
+  const std::uint32_t child = CountServingShards();
+  return is_splitting_ && (shard == child || shard == GetParent(bootstrap_shards_, child));
 }
 
 bool Placement::HasOtherVoter(const Section& section, NodeId node) const {

@@ -20,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/directory/shard_family.h"
 #include "cluster/directory/types.h"
 #include "cluster/raft/membership.h"
 #include "cluster/raft/types.h"
@@ -89,6 +90,15 @@ struct SectionChange {
   friend bool operator==(const SectionChange&, const SectionChange&) = default;
 };
 
+// One of the two steps of a split. The first gives the next shard, `child`, the replicas of its
+// parent, and freezes the placement of both. The second says that the child is ready to serve.
+struct SplitStep {
+  ShardNumber child;
+  bool finishes = false;
+
+  friend bool operator==(const SplitStep&, const SplitStep&) = default;
+};
+
 // The number of the next replica on `node` in a shard where `highest` is the greatest that was ever
 // given: the node's own, or, where that is not greater, the same with another round above it.
 [[nodiscard]] raft::ReplicaId NumberAfter(raft::ReplicaId highest, NodeId node);
@@ -102,6 +112,20 @@ class Placement {
   bool Apply(PlaceChange& change);
   // The same. A shard is never left without a voter that stays.
   bool Apply(const SectionChange& change);
+  bool Apply(const SplitStep& step);
+
+  // False for a first step while a replica of the parent is moving.
+  [[nodiscard]] bool Allows(const SplitStep& step) const;
+  [[nodiscard]] std::uint16_t bootstrap_shards() const { return bootstrap_shards_; }
+  // The last of shards() is between the two steps of its split.
+  [[nodiscard]] bool is_splitting() const { return is_splitting_; }
+  // Without that one.
+  [[nodiscard]] std::uint32_t CountServingShards() const {
+    return static_cast<std::uint32_t>(shards_.size()) - (is_splitting_ ? 1 : 0);
+  }
+  // The number of shards when the doubling in progress, if any, is complete.
+  [[nodiscard]] std::uint32_t GetTargetShards() const;
+  [[nodiscard]] bool IsFrozen(std::size_t shard) const;
 
   [[nodiscard]] const ShardPlace* Find(ShardNumber shard) const;
   // By number.
@@ -116,9 +140,16 @@ class Placement {
   [[nodiscard]] bool HasOtherVoter(const Section& section, NodeId node) const;
 
   void Restore(ShardNumber shard, ShardPlace place);
+  // After all shards.
+  void RestoreSplits(std::uint16_t bootstrap_shards, bool is_splitting) {
+    bootstrap_shards_ = bootstrap_shards;
+    is_splitting_ = is_splitting;
+  }
 
  private:
   std::vector<ShardPlace> shards_;
+  std::uint16_t bootstrap_shards_ = 0;
+  bool is_splitting_ = false;
 };
 
 // Whom replicas may be given to, or taken from. A node that is not listed has gone.

@@ -89,6 +89,9 @@ class PlacementPlanner {
     for (std::size_t moves = 0; moves < kOptionalMovesMax && !large_outage_; ++moves) {
       if (!PlanOptionalMove()) break;
     }
+    std::erase_if(plan_.changes, [this](const PlannedChange& planned) {
+      return placement_.IsFrozen(planned.change.section.number);
+    });
     if (plan_.changes.size() > kPlannedChangesMax) plan_.changes.resize(kPlannedChangesMax);
     return std::move(plan_);
   }

@@ -8,7 +8,9 @@
 namespace tern::directory {
 namespace {
 
-constexpr std::uint8_t kStateVersion = 3;
+constexpr std::uint8_t kStateVersion = 4;
+// That of a cluster that has never split.
+constexpr std::uint8_t kProfilesVersion = 3;
 // That of a state without profiles.
 constexpr std::uint8_t kLeavingVersion = 2;
 // That of a state without seats that are leaving: older programs can read it.
@@ -76,7 +78,9 @@ std::vector<std::uint8_t> Directory::Encode() const {
       nodes_.all(), [](const auto& entry) { return entry.second.profile.IsReported(); });
   const std::uint8_t older_version = leaving ? kLeavingVersion : kFirstVersion;
   FieldWriter out;
-  out.Put(profiles > 0 ? kStateVersion : older_version);
+  const bool has_split = placement_.shards().size() != placement_.bootstrap_shards();
+  const std::uint8_t unsplit_version = profiles > 0 ? kProfilesVersion : older_version;
+  out.Put(has_split ? kStateVersion : unsplit_version);
   out.Put(replicas_);
   out.Append(cluster_);
   out.Put(static_cast<std::uint32_t>(nodes_.all().size()));
@@ -98,7 +102,7 @@ std::vector<std::uint8_t> Directory::Encode() const {
     out.PutText(value);
   }
   out.Put(kNoRoutes);
-  if (profiles == 0) return out.Take();
+  if (profiles == 0 && !has_split) return out.Take();
   out.Put(agreed_factor_);
   out.Put(static_cast<std::uint32_t>(profiles));
   for (const auto& [id, node] : nodes_.all()) {
@@ -106,6 +110,8 @@ std::vector<std::uint8_t> Directory::Encode() const {
     out.Put(id.raw());
     PutProfile(out, node.profile);
   }
+  if (has_split)
+    out.Put(placement_.bootstrap_shards(), static_cast<std::uint8_t>(placement_.is_splitting()));
   return out.Take();
 }
 
@@ -143,6 +149,14 @@ Status Directory::Decode(std::span<const std::uint8_t> bytes) {
       const Profile profile = GetProfile(in);
       in.Demand(node != nullptr && nodes_.SetProfile(node->id, node->incarnation, profile));
     }
+  }
+  if (version > kProfilesVersion) {
+    const auto bootstrap_shards = in.Get<std::uint16_t>();
+    const auto is_splitting = in.Get<std::uint8_t>();
+    in.Demand(bootstrap_shards != 0 && bootstrap_shards < shards && is_splitting <= 1);
+    placement_.RestoreSplits(bootstrap_shards, is_splitting != 0);
+  } else {
+    placement_.RestoreSplits(static_cast<std::uint16_t>(placement_.shards().size()), false);
   }
   if (in.Complete()) return {};
   return {Status::Kind::kCorrupt, "the stored cluster directory is corrupted"};

@@ -65,7 +65,8 @@ Host::Host(journal::Journal& journal, table::Engine& engine, Transport& transpor
       checkpoints_(engine, options_.checkpoints, options_.run_io, [this] { Wake(); }),
       policy_(options_.checkpoints),
       installs_(engine, options_.run_io, [this] { Wake(); }),
-      removals_(engine, options_.run_io, [this] { Wake(); }) {
+      removals_(engine, options_.run_io, [this] { Wake(); }),
+      seeding_task_(options_.run_io, [this] { Wake(); }) {
   if (!options_.on_fatal) options_.on_fatal = EndProcess;
   TERN_CHECK(options_.wake != nullptr, "somebody turns the host");
 }
@@ -208,6 +209,7 @@ void Host::Submit() {
   RunInstalls();
   RunRemovals();
   RunCheckpoints();
+  if (is_seeding()) RunSeeding();
   HandOver();
 }
 
@@ -220,6 +222,7 @@ std::optional<std::uint64_t> Host::NextTurn() const {
   if (const auto install = installs_.NextLook(now_ms_)) at(*install);
   if (const auto removal = removals_.NextLook(now_ms_)) at(*removal);
   if (MayInstall()) at(now_ms_);
+  if (is_seeding()) at(now_ms_ + kOfferAgainMs);
   if (!ticking_.empty()) at(next_tick_ms_);
   if (!lazy_.empty()) at(lazy_due_ms_);
   for (const Slot* const slot : unannounced_) at(slot->announce_due_ms);
@@ -424,6 +427,7 @@ void Host::LeaveOffices() {
 
 bool Host::Stopped() const {
   if (!stopping_ || checkpoints_.Running() || installs_.Busy() || removals_.Busy()) return false;
+  if (seeding_task_.Busy() && !failed_) return false;
   return failed_ || JournalStuck() || (last_round_ && submission_.Empty());
 }
 
@@ -484,6 +488,7 @@ void Host::Step(raft::Message message) {
   const auto slot = slots_.find(message.group);
   if (slot == slots_.end()) return;
   if (stopping_ && !slot->second.group->Leads()) return;
+  if (is_seeding() && seeding_->seed.group == message.group) return;
   if (message.type == raft::MessageType::kSnapshot && Needs(message)) return;
   // As if it were lost: heartbeats continue, and the leader sends the entries again.
   if (!message.entries.empty() && StallWrite(slot->second, false)) return;

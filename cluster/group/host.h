@@ -78,6 +78,18 @@ struct GroupSetup {
   bool may_stall = false;  // see CheckpointOptions::stall_bytes
 };
 
+// The first state of a group, which each replica derives from its own replica of another group.
+struct Seed {
+  raft::GroupId group;
+  raft::GroupId source;
+  raft::SnapshotMeta meta;
+  // Runs on the I/O pool. `from` has at least what the source had applied at Host::BeginSeeding().
+  // It may give up once `is_cancelled` is set.
+  std::function<Status(table::Export& from, table::Import& to,
+                       const std::atomic<bool>& is_cancelled)>
+      copy;
+};
+
 class Host : private journal::Owner {
  public:
   Host(journal::Journal& journal, table::Engine& engine, Transport& transport, HostOptions options);
@@ -134,6 +146,11 @@ class Host : private journal::Owner {
   // machine, whatever comes in between. Anything but kNone: it is not wanted, or not now
   // (kQueueFull), and nothing has changed. `rows` are taken only if they are needed.
   raft::Refusal Install(raft::Message message, std::unique_ptr<table::Import>& rows);
+  // Gives an empty group its first state; see raft::Core::Seed(). Does nothing while another group
+  // is being seeded. A failure is logged, and leaves the group empty. Meanwhile the group ignores
+  // its peers, or a faster replica would send it the same state as a snapshot.
+  void BeginSeeding(Seed seed);
+  [[nodiscard]] bool is_seeding() const { return seeding_ != nullptr; }
   // Such a state is on its way into this group.
   [[nodiscard]] bool Installing(raft::GroupId group) const;
 
@@ -208,6 +225,14 @@ class Host : private journal::Owner {
     std::uint64_t young_bytes = 0;
   };
 
+  // Shared with the task that copies.
+  struct Seeding {
+    Seed seed;
+    raft::LogIndex source_applied;
+    std::unique_ptr<table::Import> rows;
+    std::atomic<bool> is_cancelled = false;
+  };
+
   void OnDurable(journal::Ticket ticket) override;
   void OnRoom() override;
   void Wake();
@@ -227,6 +252,7 @@ class Host : private journal::Owner {
   void HandOver();
   void RunInstalls();
   void RunRemovals();
+  void RunSeeding();
   [[nodiscard]] bool MayInstall() const;
   void RunCheckpoints();
   [[nodiscard]] bool IsCheckpointDue() const;
@@ -289,6 +315,8 @@ class Host : private journal::Owner {
   CheckpointPolicy policy_;
   Installs installs_;
   Removals removals_;
+  std::shared_ptr<Seeding> seeding_;
+  IoTask seeding_task_;
   WriteTimer write_timer_;
   SlowWriteDetector slow_writes_;
   Gauge journal_slow_;

@@ -23,7 +23,7 @@ Record RecordOf(const directory::Directory& directory, std::uint16_t sections,
   record.sections = sections;
   record.spreads_retained = spreads_retained;
   record.cluster = directory.cluster();
-  record.shards = static_cast<std::uint16_t>(directory.placement().shards().size());
+  record.shards = directory.placement().bootstrap_shards();
   for (const auto& [id, node] : directory.nodes().all()) {
     if (!node.Gone()) record.founders.push_back({node.name, node.disk, node.address, id});
   }
@@ -115,10 +115,11 @@ Admission Receive(const directory::Directory& directory, std::uint16_t sections,
                   "; upgrade the node, and remove its cluster.formats");
   }
   if (known != nullptr) return {{}, Loss::kNone, RecordOf(directory, sections, spreads_retained)};
-  const std::size_t shards = directory.placement().shards().size();
-  if (newcomer.shards != shards) {
+  // Twice as many prepare a split.
+  const std::uint32_t shards = directory.placement().GetTargetShards();
+  if (newcomer.shards != shards && (newcomer.shards != 2 * shards || written < kSplitsShards)) {
     return refuse("its cluster.shards is " + std::to_string(newcomer.shards) +
-                  ", but the cluster was bootstrapped with " + std::to_string(shards));
+                  ", but the cluster has " + std::to_string(shards));
   }
   const directory::Node* const namesake = nodes.FindName(newcomer.self.name);
   if (namesake != nullptr && namesake->life != directory::Node::Life::kDown) {

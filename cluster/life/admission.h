@@ -30,6 +30,8 @@ inline constexpr directory::FormatVersion kOnlyShardElects(13);
 inline constexpr directory::FormatVersion kProbesLinks(13);
 // Leaders advertise route templates.
 inline constexpr directory::FormatVersion kHasRouteTemplates(13);
+// Shards can be split.
+inline constexpr directory::FormatVersion kSplitsShards(13);
 // A queue may have a prefetch, and the node of each member times its jobs.
 inline constexpr directory::FormatVersion kMembersTimeJobs(13);
 // Shards upgrade their streams (UpgradeStreamsEntry), and readers save offsets.

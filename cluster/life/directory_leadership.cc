@@ -69,17 +69,32 @@ bool DirectoryLeadership::Upgrade(const raft::Status& status) {
   const std::optional<DirectorySetting> step = environment_.options.get_upgrade_step(directory_);
   if (step && status.applied == status.last)
     Propose(directory::SettingEntry{step->key, step->value});
-  return !step;
+  if (step || !LacksStoredSplit()) return !step;
+  const directory::Placement& placement = directory_.placement();
+  const directory::ShardNumber child(static_cast<std::uint16_t>(placement.CountServingShards()));
+  if (status.applied == status.last) Append(directory::SplitStep{child, placement.is_splitting()});
+  return false;
+}
+
+// A standalone node that becomes a cluster, and a recovered one, bring shards that have split
+// under no directory or an earlier one. The new directory learns of them before the node registers.
+bool DirectoryLeadership::LacksStoredSplit() const {
+  const auto& nodes = directory_.nodes().all();
+  return nodes.size() == 1 && nodes.begin()->second.incarnation.raw() == 0 &&
+         directory_.placement().CountServingShards() < environment_.options.stored_shards;
 }
 
 void DirectoryLeadership::HandleRequest(const Word& request, std::uint64_t now_ms) {
   if (!directory_.founded() || environment_.options.get_upgrade_step(directory_)) return;
+  if (LacksStoredSplit()) return;
   if (const auto* question = std::get_if<directory::LeaseQuestion>(&request)) {
     leader_.OnQuestion(*question, now_ms);
   } else if (const auto* goodbye = std::get_if<Goodbye>(&request)) {
     leader_.OnFarewell(goodbye->node, goodbye->incarnation);
   } else if (const auto* change = std::get_if<directory::PlaceChange>(&request)) {
     leader_.OnSeated(*change);
+  } else if (const auto* step = std::get_if<directory::SplitStep>(&request)) {
+    leader_.OnSplitStep(*step);
   } else if (const auto* profile = std::get_if<directory::ProfileEntry>(&request)) {
     Propose(*profile);
   } else if (const auto* order = std::get_if<Order>(&request)) {
@@ -118,6 +133,10 @@ std::optional<raft::LogIndex> DirectoryLeadership::Propose(const directory::Entr
   // A node that cannot read it would have to stop.
   if (directory::FormatVersion(directory::VersionOf(entry)) > directory_.GetFormat())
     return std::nullopt;
+  return Append(entry);
+}
+
+std::optional<raft::LogIndex> DirectoryLeadership::Append(const directory::Entry& entry) {
   const SharedBytes command = SharedBytes::Copy(directory::EncodeEntry(entry));
   const raft::Refusal refusal =
       environment_.host.Propose(directory::kGroup, {&command, 1}, group::Tag(1));

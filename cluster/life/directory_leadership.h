@@ -65,6 +65,9 @@ class DirectoryLeadership final : private directory::Leader::Duties {
     return environment_.host.Find(directory::kGroup)->core();
   }
   void ProposeBootstrap();
+  [[nodiscard]] bool LacksStoredSplit() const;
+  // Propose() without the check of the format.
+  std::optional<raft::LogIndex> Append(const directory::Entry& entry);
   // False while the directory lacks a setting of MemberOptions::get_upgrade_step.
   [[nodiscard]] bool Upgrade(const raft::Status& status);
   void RegisterNode(const directory::Registration& registration, std::uint64_t now_ms);

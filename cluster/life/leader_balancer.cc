@@ -35,7 +35,7 @@ void LeaderBalancer::UpdatePlacement() {
 }
 
 bool LeaderBalancer::follows_directory() const {
-  return ShardFollowsDirectory(range_.shards, format_);
+  return ShardFollowsDirectory(range_.period, format_);
 }
 
 bool LeaderBalancer::RankNodes() {
@@ -109,7 +109,7 @@ bool LeaderBalancer::DoubtsSuccessor(std::uint32_t shard, NodeId successor) cons
 }
 
 NodeId LeaderBalancer::ChooseByRank(std::uint32_t shard) const {
-  if (candidates_.empty()) return {};
+  if (shard >= candidates_.size()) return {};
   NodeId best;
   Rank best_rank = Rank::kIneligible;
   for (const NodeId id : candidates_[shard]) {
@@ -127,7 +127,7 @@ NodeId LeaderBalancer::ChooseByRank(std::uint32_t shard) const {
 void LeaderBalancer::Balance(std::uint64_t now_ms, bool is_stopping) {
   RecheckLinks(now_ms);
   const bool allows_quiet = failed_.empty() && !is_stopping && !follows_directory();
-  for (std::uint32_t shard = range_.first; shard < range_.end; ++shard) {
+  for (const std::uint32_t shard : range_.List()) {
     WatchQuietGroup(raft::GroupId(shard + 1ULL), allows_quiet);
     BalanceShard(shard, now_ms);
   }
@@ -158,13 +158,19 @@ void LeaderBalancer::BalanceShard(std::uint32_t shard, std::uint64_t now_ms) {
   const bool is_preferred = preferred == member_.self();
   // The preferred leader cannot win a group whose last entry only another node has. That node wins
   // and transfers, unless its slow disk would hold up the election.
-  const bool may_campaign = is_preferred || (!member_.IsDemoted(member_.self()) && since_ms != 0 &&
-                                             now_ms >= since_ms + kHeadStartMs);
+  // The replicas of a new shard have the same log, and become ready at different times. Whoever
+  // won would only have to transfer it.
+  const directory::Placement& placement = member_.directory().placement();
+  const bool is_new = placement.is_splitting() && shard == placement.CountServingShards();
+  const bool may_campaign = is_preferred || (!is_new && !member_.IsDemoted(member_.self()) &&
+                                             since_ms != 0 && now_ms >= since_ms + kHeadStartMs);
   raft::Core& core = host_->Find(group)->core();
   const raft::Status status = core.GetStatus();
   const bool has_leader = status.leader != raft::kNoReplica;
   if (has_leader || since_ms == 0) since_ms = has_leader ? 0 : now_ms;
-  if (has_leader) campaigns_[group].Led(status.term);
+  // The term of a seed is no election's.
+  if (has_leader || (is_new && core.TermAt(raft::LogIndex(1)) == status.term))
+    campaigns_[group].Led(status.term);
   if (!has_leader && campaigns_[group].MayStand(status.term, is_preferred, now_ms) &&
       may_campaign) {
     core.Campaign();
@@ -244,8 +250,8 @@ void LeaderBalancer::Suspect(const directory::Node& node, bool led_directory) {
 }
 
 void LeaderBalancer::HastenElections(NodeId node) {
-  for (std::uint64_t number = range_.first + 1; number <= range_.end; ++number) {
-    const raft::GroupId group(number);
+  for (const std::uint32_t shard : range_.List()) {
+    const raft::GroupId group(shard + 1ULL);
     const raft::ReplicaId replica = FindReplica(node, group);
     if (replica != raft::kNoReplica) host_->PeerDown(replica, group);
   }
@@ -260,8 +266,8 @@ raft::ReplicaId LeaderBalancer::FindReplica(NodeId node, raft::GroupId group) co
 }
 
 bool LeaderBalancer::HasLeadershipToTransfer() const {
-  for (std::uint64_t number = range_.first + 1; number <= range_.end; ++number) {
-    const group::HostedGroup& group = *host_->Find(raft::GroupId(number));
+  for (const std::uint32_t shard : range_.List()) {
+    const group::HostedGroup& group = *host_->Find(raft::GroupId(shard + 1ULL));
     if (group.Leads() && group.core().LatestMembership().voters.size() > 1) return true;
   }
   return false;

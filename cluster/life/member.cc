@@ -197,6 +197,8 @@ std::optional<SurveyReport> Member::MakeSurveyReport(const SurveyRequest& reques
     return std::nullopt;
   }
   SurveyReport report{asker->boot, !asker->Alive(), {}};
+  const auto placed = static_cast<std::uint16_t>(directory_.placement().shards().size());
+  if (placed != directory_.placement().bootstrap_shards()) report.shards = placed;
   if (view_.has_live_quorum && range_.is_first()) report.groups.push_back(0);
   std::uint16_t group = 0;
   for (const directory::ShardPlace& place : directory_.placement().shards()) {

@@ -47,6 +47,7 @@ struct MemberOptions {
   PlacementOptions placement = {};
   GetUpgradeStep get_upgrade_step = {};
   DiskAlarm disk_alarm = {};
+  std::uint32_t stored_shards = 0;  // one more than the highest shard in this node's tables
 
   [[nodiscard]] NodeId GetSelf() const { return record.IdAt(*record.PlaceOf(name)); }
   // Empty if neither the directory nor the bootstrap record has the node.

@@ -9,26 +9,19 @@ namespace {
 // A replica that no group ever has.
 constexpr raft::ReplicaId kNobody(UINT64_MAX);
 
-// It has never heard of anything.
-bool IsEmpty(const raft::Core& core) {
-  const raft::Membership& members = core.LatestMembership();
-  return core.GetStatus().last == raft::LogIndex(0) && members.voters.empty() &&
-         members.learners.empty();
-}
-
 }  // namespace
 
 void OwnSeats::Turn(const ShardRange& range, bool registered) {
   wants_checkpoint_ = false;
   const auto& shards = directory_.placement().shards();
-  for (std::size_t shard = range.first; shard < range.end && shard < shards.size(); ++shard) {
+  for (const std::size_t shard : range.List(shards.size())) {
     const raft::GroupId group(shard + 1);
     if (host_->Clearing(group)) continue;
     const directory::Seat* const seat = shards[shard].On(self_);
     const raft::ReplicaId self = seat == nullptr ? kNobody : seat->replica;
     const raft::Core& core = host_->Find(group)->core();
     if (core.config().self != self && !host_->SetSelf(group, self)) continue;
-    if (seat != nullptr || IsEmpty(core)) {
+    if (seat != nullptr || core.IsEmpty()) {
       without_seat_.erase(group);
     } else if (registered) {
       Forget(group);

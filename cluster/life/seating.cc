@@ -52,7 +52,7 @@ void Seating::Turn(const ShardRange& range) {
   if (!directory_.founded()) return;
   const bool must_wait = MustWait();
   const auto& shards = directory_.placement().shards();
-  for (std::size_t shard = range.first; shard < range.end && shard < shards.size(); ++shard) {
+  for (const std::size_t shard : range.List(shards.size())) {
     const bool may_remove = !must_wait || shard != 0;
     ChangeMembers(*host_, GroupOf(shard), OfShard(shard), may_remove, shards[shard].highest);
     TellNews(shard);
@@ -61,6 +61,12 @@ void Seating::Turn(const ShardRange& range) {
 
 bool HostsFirstShard(const directory::Directory& directory, directory::NodeId node) {
   return directory.placement().Keeps(node, directory.placement().GetSection(0));
+}
+
+raft::Membership GetFirstMembers(const directory::ShardPlace& place) {
+  raft::Membership members{{}, {}, place.highest};
+  for (const directory::Seat& seat : place.seats) members.voters.push_back(seat.replica);
+  return members;
 }
 
 Seated Seating::OfShard(std::size_t shard) const {

@@ -47,6 +47,9 @@ void ChangeMembers(group::Host& host, raft::GroupId group, const Seated& wanted,
 // The directory's voters are the nodes that host the first shard and stay there.
 [[nodiscard]] bool HostsFirstShard(const directory::Directory& directory, directory::NodeId node);
 
+// Of a shard that a split has placed. All its replicas vote.
+[[nodiscard]] raft::Membership GetFirstMembers(const directory::ShardPlace& place);
+
 // The shards' part. DirectoryLeadership changes group 0.
 class Seating {
  public:

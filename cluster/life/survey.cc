@@ -42,6 +42,7 @@ std::vector<std::uint8_t> EncodeSurveyReport(const SurveyReport& report) {
   out.Put(static_cast<std::uint8_t>(report.is_down));
   out.Put(static_cast<std::uint32_t>(report.groups.size()));
   for (const std::uint16_t group : report.groups) out.Put(group);
+  if (report.shards != 0) out.Put(report.shards);
   return out.Take();
 }
 
@@ -56,6 +57,10 @@ std::optional<SurveyReport> DecodeSurveyReport(std::span<const std::uint8_t> byt
   report.is_down = is_down == 1;
   report.groups.resize(in.GetCount(sizeof(std::uint16_t)));
   for (std::uint16_t& group : report.groups) group = in.Get<std::uint16_t>();
+  if (in.left() != 0) {
+    report.shards = in.Get<std::uint16_t>();
+    in.Demand(report.shards != 0 && report.shards <= directory::kShardsMax);
+  }
   if (!in.Complete()) return std::nullopt;
   return report;
 }
@@ -84,6 +89,7 @@ std::string ExplainWhyDataIsNeeded(std::span<const SurveyReport> reports, std::u
   std::set<std::uint16_t> covered;
   bool is_down = true;
   for (const SurveyReport& report : reports) {
+    shards = std::max(shards, report.shards);
     // Otherwise the responder may have counted this node as live.
     if (report.is_down) covered.insert(report.groups.begin(), report.groups.end());
     is_down = is_down && (report.is_down || report.groups.empty());
@@ -115,6 +121,7 @@ void SurveyDesk::Evaluate(
     if (survey.parts.size() < loops) continue;
     SurveyReport& whole = survey.report.emplace(SurveyReport{survey.parts[loop].boot, true, {}});
     for (const auto& [number, part] : survey.parts) {
+      whole.shards = std::max(whole.shards, part.shards);
       whole.is_down = whole.is_down && part.is_down;
       whole.groups.insert(whole.groups.end(), part.groups.begin(), part.groups.end());
     }

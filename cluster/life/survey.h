@@ -33,6 +33,7 @@ struct SurveyReport {
   bool is_down = false;    // that disk's node, in the responder's directory
   // Raft groups that the responder leads, and for which HasLiveQuorum() holds.
   std::vector<std::uint16_t> groups;
+  std::uint16_t shards = 0;  // 0 if none has split
 
   friend bool operator==(const SurveyReport&, const SurveyReport&) = default;
 };

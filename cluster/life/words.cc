@@ -9,6 +9,7 @@ using directory::LeaseAnswer;
 using directory::LeaseQuestion;
 using directory::PlaceChange;
 
+constexpr std::uint8_t kSplitStepKind = 11;  // 10 is reserved.
 constexpr unsigned kDiskDemoted = 1;
 constexpr unsigned kDiskWantsReply = 2;
 
@@ -69,6 +70,10 @@ void Put(FieldWriter& out, const directory::ProfileEntry& entry) {
   out.Put(entry.node.raw());
   out.Put(entry.incarnation.raw());
   directory::PutProfile(out, entry.profile);
+}
+
+void Put(FieldWriter& out, const directory::SplitStep& step) {
+  directory::PutSplitStep(out, step);
 }
 
 directory::ProfileEntry GetProfileEntry(FieldReader& in) {
@@ -156,7 +161,8 @@ DiskReport GetDiskReport(FieldReader& in) {
 
 SharedBytes EncodeWord(const Word& word) {
   FieldWriter out;
-  out.Put(static_cast<std::uint8_t>(word.index() + 1));
+  const bool is_split = std::holds_alternative<directory::SplitStep>(word);
+  out.Put(is_split ? kSplitStepKind : static_cast<std::uint8_t>(word.index() + 1));
   std::visit([&out](const auto& fields) { Put(out, fields); }, word);
   return SharedBytes::Copy(AsBytes(out.text()));
 }
@@ -191,6 +197,9 @@ std::optional<Word> DecodeWord(const SharedBytes& bytes) {
       break;
     case 9:
       word = GetProfileEntry(in);
+      break;
+    case kSplitStepKind:
+      word = directory::GetSplitStep(in);
       break;
     default:
       return std::nullopt;

@@ -38,8 +38,9 @@ struct Order {
 
 // A PlaceChange is what has come about in a shard's group, as its leader says (see
 // directory::Leader::OnSeated). Since version 5.
-using Word = std::variant<Wish, directory::LeaseQuestion, directory::LeaseAnswer, Goodbye, Denial,
-                          Order, directory::PlaceChange, DiskReport, directory::ProfileEntry>;
+using Word =
+    std::variant<Wish, directory::LeaseQuestion, directory::LeaseAnswer, Goodbye, Denial, Order,
+                 directory::PlaceChange, DiskReport, directory::ProfileEntry, directory::SplitStep>;
 
 [[nodiscard]] SharedBytes EncodeWord(const Word& word);
 // Nothing if the bytes are no such word.

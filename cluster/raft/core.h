@@ -129,6 +129,13 @@ class Core {
   void AllowQuiet(bool allows);
   // Stands for election now (pre-vote first), if it may.
   void Campaign();
+  // Leader: ends its term and stands for the next one at once, as after a transfer.
+  void EndTerm();
+  // It has no log and knows no member. It may have voted.
+  [[nodiscard]] bool IsEmpty() const;
+  // An empty replica takes the state with which its group begins, like a leader's snapshot. Every
+  // replica must be given the same one, and none may get a log in another way than from a leader.
+  void Seed(const SnapshotMeta& meta);
 
   // True while Tick() is not needed.
   [[nodiscard]] bool Quiet() const { return quiet_; }

@@ -18,6 +18,12 @@ void Core::Campaign() {
   StartPreVote();
 }
 
+void Core::EndTerm() {
+  if (role_ != Role::kLeader) return;
+  BecomeFollower(term_, kNoReplica);
+  if (MayCampaign()) StartElection(true);
+}
+
 bool Core::MayCampaign() const {
   // One whose removal is appended and not committed may still be needed: it may be the only one
   // that has the entry, and then no other can win (thesis 4.2.2).

@@ -101,6 +101,19 @@ void Core::OnSnapshot(const Message& message) {
   Acknowledge(message.from, meta.index);
 }
 
+bool Core::IsEmpty() const {
+  const Membership& members = history_.Latest();
+  return log_.Last() == LogIndex(0) && members.voters.empty() && members.learners.empty();
+}
+
+void Core::Seed(const SnapshotMeta& meta) {
+  TERN_CHECK(IsEmpty(), "only an empty replica is seeded");
+  if (meta.term > term_) BecomeFollower(meta.term, kNoReplica);
+  log_.Restore(meta.index, meta.term);
+  history_.Reset(meta.index, meta.membership);
+  restore_ = meta;
+}
+
 void Core::Acknowledge(ReplicaId leader, LogIndex index) {
   Message answer = Make(MessageType::kAppendAnswer, leader);
   answer.index = index;

@@ -1,6 +1,7 @@
 #include "storage/home/data_directory.h"
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <random>
 #include <utility>
@@ -67,11 +68,14 @@ Status IsOurs(disk::Files& files, const Options& options, const Identity& identi
                 identity.node + ", but this is node " + options.node +
                 "; use a different node.data_dir, or restore the previous node.name"};
   }
-  if (identity.shards != options.shards && options.shards_are_chosen) {
+  const bool is_doubling = options.shards % identity.shards == 0 &&
+                           std::has_single_bit(options.shards / identity.shards);
+  if (!is_doubling && options.shards_are_chosen) {
     return {Status::Kind::kNotOurs,
             files.Describe(kIdentityName) + ": the data directory was created with " +
                 std::to_string(identity.shards) +
-                " shards, which cannot be changed; set cluster.shards to that value or remove it"};
+                " shards, which can only be doubled; set cluster.shards to the current number or "
+                "twice that, or remove it"};
   }
   if (options.membership && options.membership->cluster != identity.cluster) {
     return {Status::Kind::kNotOurs,

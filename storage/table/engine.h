@@ -158,7 +158,7 @@ class Engine {
 
   // The shard as it is now, to be read in chunks while others go on.
   [[nodiscard]] std::unique_ptr<Export> NewExport(ShardId shard) const;
-  // A shard from chunks, beside the one in use.
+  // A shard from chunks, beside the one in use. kIo while the shard has another import.
   Status NewImport(ShardId shard, std::unique_ptr<Import>& import);
 
   // A consistent copy of all that is committed, as hard links where possible. `folder` must not
@@ -187,6 +187,8 @@ class Export {
   [[nodiscard]] const ShardState& state() const;
   // The next chunk, of about `bytes` at most (one row at least). After the last one `done` is set.
   Status Next(std::size_t bytes, std::vector<std::uint8_t>& chunk, bool& done);
+  // Instead of Next(): as Engine::Scan().
+  Status Scan(Table table, const Engine::Visit& visit);
 
  private:
   friend class Engine;

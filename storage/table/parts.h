@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -91,6 +92,7 @@ struct Engine::Parts {
   std::unique_ptr<rocksdb::DB> db;
   mutable std::mutex mutex;
   std::map<ShardId, KnownShard> shards;  // under mutex; as committed last
+  std::set<ShardId> importing;           // under mutex
   std::mutex write_mutex;                // No row changes while it is held.
   KeyRanges deleted_blocks;              // under write_mutex; those that may still take space
   std::mutex compaction_mutex;           // held by CompactDeletions()

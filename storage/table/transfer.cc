@@ -29,6 +29,7 @@ struct Export::Parts {
   explicit Parts(Engine::Parts& engine_parts) : engine(engine_parts) {}
   Engine::Parts& engine;
   KnownShard shard;
+  std::string begin;
   std::string end;
   rocksdb::Slice end_slice;
   std::unique_ptr<rocksdb::Iterator> it;
@@ -46,13 +47,13 @@ std::unique_ptr<Export> Engine::NewExport(ShardId shard) const {
   if (got.ok()) {
     TERN_CHECK(DecodeShard(value, parts->shard), "a shard's row is as it was written");
   }
-  const std::string begin = RowPrefix(shard, parts->shard.generation);
-  parts->end = AfterPrefix(begin);
+  parts->begin = RowPrefix(shard, parts->shard.generation);
+  parts->end = AfterPrefix(parts->begin);
   parts->end_slice = parts->end;
   read.iterate_upper_bound = &parts->end_slice;
   read.fill_cache = false;
   parts->it.reset(parts_->db->NewIterator(read));
-  parts->it->Seek(begin);
+  parts->it->Seek(parts->begin);
   return std::unique_ptr<Export>(new Export(std::move(parts)));
 }
 
@@ -79,8 +80,22 @@ Status Export::Next(std::size_t bytes, std::vector<std::uint8_t>& chunk, bool& d
   return {};
 }
 
+Status Export::Scan(Table table, const Engine::Visit& visit) {
+  rocksdb::Iterator& it = *parts_->it;
+  const std::string prefix = parts_->begin + static_cast<char>(table);
+  for (it.Seek(prefix); it.Valid() && it.key().starts_with(prefix); it.Next()) {
+    Status status = visit(ToText(it.key()).substr(prefix.size()), ToText(it.value()));
+    if (!status.ok()) return status;
+  }
+  return it.status().ok() ? Status() : parts_->engine.Translate(it.status(), "cannot be read");
+}
+
 struct Import::Parts {
   explicit Parts(Engine::Parts& engine_parts) : engine(engine_parts) {}
+  ~Parts() {
+    const std::scoped_lock lock(engine.mutex);
+    engine.importing.erase(shard);
+  }
   Engine::Parts& engine;
   ShardId shard;
   std::uint32_t old_generation = 0;
@@ -92,6 +107,10 @@ struct Import::Parts {
 };
 
 Status Engine::NewImport(ShardId shard, std::unique_ptr<Import>& import) {
+  import.reset();
+  if (const std::scoped_lock lock(parts_->mutex); !parts_->importing.insert(shard).second) {
+    return {Status::Kind::kIo, "another state of this shard is being written"};
+  }
   auto parts = std::make_unique<Import::Parts>(*parts_);
   parts->shard = shard;
   parts->old_generation = parts_->GenerationOf(shard);

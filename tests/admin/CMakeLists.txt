@@ -8,6 +8,7 @@ tern_test(admin
     audit_text_test.cc
     bridge_merge_test.cc
     call_queue_test.cc
+    split_check_test.cc
     cluster_test.cc
     drain_test.cc
     escape_test.cc

@@ -53,7 +53,8 @@ class ThreeNodes : public testing::Test {
 
   ThreeNodes() {
     for (const auto& member : members_) {
-      nodes_.try_emplace(member.name, member.name, 4, std::make_unique<Links>(*this));
+      nodes_.try_emplace(member.name, member.name, replica::ShardMap{4}, shards_,
+                         std::make_unique<Links>(*this));
     }
   }
   // `on_node` takes the node's name first.
@@ -68,6 +69,7 @@ class ThreeNodes : public testing::Test {
   std::string shard_leader_ = "b";
   int leaderless_lookups_ = 0;
   std::string cut_;  // It runs calls, but its replies are lost.
+  const std::atomic<std::uint32_t> shards_ = 4;
   std::map<std::string, Cluster> nodes_;
 };
 

@@ -51,6 +51,34 @@ TEST_F(DirectoryMachine, NothingHappensBeforeTheFounding) {
   EXPECT_TRUE(directory.nodes().all().empty());
 }
 
+TEST_F(DirectoryMachine, ASplitHasTwoStepsAndFreezesTwoShardsInBetween) {
+  const auto step = [this](std::uint16_t child, bool finishes) {
+    const bool changed = Do(SplitStep{ShardNumber(child), finishes}).changed;
+    EXPECT_TRUE(directory.Decode(directory.Encode()).ok());
+    return changed;
+  };
+  const auto remove_replica = [this](std::size_t shard) {
+    return Do(SectionEntry{{directory.placement().GetSection(shard), NodeId(2), false}}).changed;
+  };
+  Do(Founding(3));
+  EXPECT_FALSE(step(16, true));
+  EXPECT_FALSE(step(17, false));
+  ASSERT_TRUE(step(16, false));
+  EXPECT_FALSE(step(16, false));
+  EXPECT_EQ(directory.placement().shards()[16], directory.placement().shards()[0]);
+  EXPECT_EQ(directory.placement().CountServingShards(), 16U);
+  EXPECT_EQ(directory.placement().GetTargetShards(), 32U);
+  EXPECT_FALSE(remove_replica(0));
+  EXPECT_FALSE(remove_replica(16));
+  EXPECT_TRUE(remove_replica(1));
+
+  ASSERT_TRUE(step(16, true));
+  EXPECT_EQ(directory.placement().CountServingShards(), 17U);
+  EXPECT_EQ(directory.placement().bootstrap_shards(), 16);
+  EXPECT_FALSE(step(17, false)) << "a replica of shard 1 is moving";
+  EXPECT_TRUE(remove_replica(16));
+}
+
 TEST_F(DirectoryMachine, TheReplicationFactorChangesWhenAllNodesAgreeOnANewOne) {
   const auto configure = [this](std::uint64_t first, std::uint64_t last, std::uint8_t factor) {
     for (std::uint64_t node = first; node <= last; ++node) {
@@ -195,7 +223,8 @@ std::vector<Entry> OneOfEach() {
           SettingEntry{"key", "value"},
           AdmitEntry{{"tern-3", Disk(3), "host:1", {}, FormatVersion(2)}},
           SectionEntry{{{1, 4}, NodeId(2), true}},
-          ProfileEntry{NodeId(2), Incarnation(3), {"eu-1a", true, 5}}};
+          ProfileEntry{NodeId(2), Incarnation(3), {"eu-1a", true, 5}},
+          SplitStep{ShardNumber(16), true}};
 }
 
 TEST(DirectoryEntry, EveryKindComesBackAsItWas) {
@@ -228,9 +257,9 @@ TEST(DirectoryEntry, CutOrLengthenedItIsDamage) {
 TEST(DirectoryEntry, ANewerOneIsNamed) {
   auto bytes = EncodeEntry(LeaveEntry{NodeId(1)});
   Entry entry;
-  bytes[0] = 11;
-  EXPECT_THAT(DecodeEntry(bytes, entry).sentence(), HasSubstr("version 11 and kind 6"));
-  bytes[0] = 10;
+  bytes[0] = 14;
+  EXPECT_THAT(DecodeEntry(bytes, entry).sentence(), HasSubstr("version 14 and kind 6"));
+  bytes[0] = 13;
   bytes[1] = 20;
   EXPECT_EQ(DecodeEntry(bytes, entry).kind(), Status::Kind::kNotSupported);
   for (const std::uint8_t reserved : std::array<std::uint8_t, 2>{8, 9}) {
@@ -246,6 +275,7 @@ TEST(DirectoryEntry, EachIsWrittenInTheOldestVersionThatHasIt) {
   EXPECT_EQ(VersionOf(AdmitEntry{}), 2);
   EXPECT_EQ(VersionOf(SectionEntry{}), 5);
   EXPECT_EQ(VersionOf(ProfileEntry{}), 10);
+  EXPECT_EQ(VersionOf(SplitStep{}), 13);
   EXPECT_EQ(VersionOf(LeaveEntry{}), 1);
 }
 

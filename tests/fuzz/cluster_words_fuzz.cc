@@ -151,7 +151,7 @@ class PeerRecordCopier final : public replica::PeerRecordHandler {
   FieldWriter out_;
   routing::EpochDomain epochs_;
   routing::Index index_{epochs_};
-  replica::RouteTable table_{index_, 2, /*slice_items=*/4};
+  replica::RouteTable table_{index_, {2}, /*slice_items=*/4};
 };
 
 void PeerRecords(std::span<const std::uint8_t> bytes) {

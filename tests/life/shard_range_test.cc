@@ -27,6 +27,18 @@ TEST(ShardRange, EveryShardHasOneLoopAndTheLoopsHaveEqualShares) {
   }
 }
 
+TEST(ShardRange, AShardSharesItsLoopWithItsDescendants) {
+  const ShardRange range(5, 2, 1, 20);
+  const std::vector<std::uint32_t> own = {3, 4, 8, 9, 13, 14, 18, 19};
+  EXPECT_EQ(range.List(), own);
+  EXPECT_EQ(range.List(9), std::vector<std::uint32_t>({3, 4, 8}));
+  for (std::uint32_t position = 0; position < own.size(); ++position) {
+    EXPECT_EQ(range.GetPosition(own[position]), position);
+    EXPECT_EQ(range.LoopOf(own[position]), 1U);
+  }
+  EXPECT_FALSE(range.Contains(23));
+}
+
 TEST(ShardRange, ANumberThatIsNoShardBelongsToTheFirstLoop) {
   const ShardRange range(16, 4, 3);
   EXPECT_EQ(range.LoopOf(16), 0U);

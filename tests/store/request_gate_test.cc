@@ -97,7 +97,7 @@ class RequestGateTest : public testing::Test, public RequestSink {
 
   routing::EpochDomain epochs_;
   routing::Index index_{epochs_};
-  RouteTable routes_{index_, 4, /*slice_items=*/5};
+  RouteTable routes_{index_, {4}, /*slice_items=*/5};
   mqtt::MessageView message_;
   RecordingStore store_{index_};
   Gauge held_;

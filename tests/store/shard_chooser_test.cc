@@ -12,7 +12,7 @@ namespace {
 
 struct ShardChooserTest : testing::Test {
   static constexpr ShardMap kMap{1024};
-  static constexpr std::uint32_t kHome = kMap.ShardOfClient("c");
+  static constexpr std::uint32_t kHome = kMap.ShardOfClient("c", kMap.shards);
   static constexpr net::ConnectionHandle kConnection{0, 1, 1};
 
   std::uint32_t Choose(Request&& request) {
@@ -45,6 +45,40 @@ struct ShardChooserTest : testing::Test {
 
   ShardChooser chooser{kMap, /*has_peers=*/true};
 };
+
+TEST(ShardMap, EachSplitMovesHalfOfItsParentsClientsAndNoOthers) {
+  for (const std::uint32_t bootstrap : {1U, 3U, 16U}) {
+    const ShardMap map{bootstrap};
+    for (std::uint32_t child = bootstrap; child < 4 * bootstrap; ++child) {
+      std::array<int, 2> halves = {};
+      for (int number = 0; number < 20'000; ++number) {
+        const std::string id = "device-" + std::to_string(number);
+        const std::uint32_t before = map.ShardOfClient(id, child);
+        const std::uint32_t after = map.ShardOfClient(id, child + 1);
+        ASSERT_EQ(map.GetAncestor(after, child), before);
+        if (before == directory::GetParent(bootstrap, child)) ++halves.at(after == child ? 1 : 0);
+      }
+      EXPECT_NEAR(halves[0], halves[1], (halves[0] + halves[1]) / 5);
+    }
+    EXPECT_EQ(map.ShardOfClient("c", bootstrap), ShardOf("c", bootstrap));
+  }
+}
+
+TEST(ShardChooser, AnEndIsFencedInTheFutureChildrenToo_G4) {
+  ShardChooser chooser({.shards = 4, .at_start = 4, .capacity = 8}, /*has_peers=*/false);
+  const net::ConnectionHandle connection{0, 1, 1};
+  std::vector<std::uint32_t> shards;
+  const auto note = [&shards](std::uint32_t shard, Request&&) { shards.push_back(shard); };
+  session::ClaimRequest claim;
+  claim.connection = connection;
+  claim.client_id = SharedText("c");
+  chooser.Route(request::Claim(claim), note);
+  const std::uint32_t home = shards.front();
+  const std::uint32_t other = (home + 1) % 4;
+  chooser.Route(MakeUnmatchedPublish(other, {}, {connection}), note);
+  chooser.Route(request::End{{connection, true, {}, 0}}, note);
+  EXPECT_EQ(shards, std::vector<std::uint32_t>({home, other, other, other + 4, home}));
+}
 
 TEST_F(ShardChooserTest, AnEndFollowsOneFenceForEachOtherShardThatWasWrittenTo_G4) {
   Claim();

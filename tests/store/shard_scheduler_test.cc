@@ -16,7 +16,7 @@ Shards RunTurn(ShardScheduler& scheduler, std::uint64_t now_ms) {
 }
 
 TEST(ShardScheduler, RunsOnlyDueShardsBetweenSweeps) {
-  ShardScheduler scheduler(3);
+  ShardScheduler scheduler{life::ShardRange(3)};
   EXPECT_EQ(RunTurn(scheduler, 100), (Shards{0, 1, 2}));
   EXPECT_EQ(RunTurn(scheduler, 101), Shards{});
   scheduler.MarkDue(2);
@@ -33,7 +33,7 @@ TEST(ShardScheduler, RunsOnlyDueShardsBetweenSweeps) {
 }
 
 TEST(ShardScheduler, ADeadlineAdvancesTheSweepButNeverDelaysIt) {
-  ShardScheduler scheduler(3);
+  ShardScheduler scheduler{life::ShardRange(3)};
   RunTurn(scheduler, 100);
   scheduler.RequestSweep(103);
   scheduler.RequestSweep(5000);

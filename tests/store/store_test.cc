@@ -122,7 +122,7 @@ class SectionStore final : public TestedStore {
   session::StoreEvents& events_;
   RequestAdapter requests_{[this](Request&& request) { leader().Step(request); }};
   session::Outbox outbox_;
-  SharedByLeaders shared_{kShards};
+  SharedByLeaders shared_{ShardMap{kShards}};
   NodeContext node_;
   LoneLeader lone_{node_, kSection};
 };

@@ -64,6 +64,27 @@ std::string CountVoters(const Json& copies) {
                                       [](const Json& copy) { return copy.value("votes", true); }));
 }
 
+std::string FormatSplit(const Json& answer) {
+  const std::string change =
+      Shown(answer.at("shards")) + " shards into " + Shown(answer.at("target_shards"));
+  if (answer.value("started", false))
+    return "splitting " + change + "; ternctl cluster shards shows the progress\n";
+  const auto mib = [](const Json& node, const char* field) {
+    const Json& bytes = node.at(field);
+    return std::to_string(((std::stoull(Shown(bytes)) + (1U << 20U) - 1) >> 20U));
+  };
+  TextTable table({"NODE", "LARGEST_SHARD", "MEMORY_NEEDED_MIB", "MEMORY_SPARE_MIB",
+                   "DISK_NEEDED_MIB", "DISK_SPARE_MIB"});
+  for (const Json& node : answer.at("nodes")) {
+    table.Add({Shown(node.at("node")), Shown(node.at("largest_shard")),
+               mib(node, "memory_needed_bytes"), mib(node, "memory_spare_bytes"),
+               mib(node, "disk_needed_bytes"), mib(node, "disk_spare_bytes")});
+  }
+  return table.Take() + "With --yes, this would split " + change +
+         ", one at a time. Clients stay connected, and each shard\npauses for its own split. "
+         "A split cannot be undone. Nothing has changed yet.\n";
+}
+
 // Scripts may read a column by its title or its position, so new columns go last.
 const std::vector<AdminCommand> kCommands = {
     {.group = "clients",
@@ -175,7 +196,17 @@ const std::vector<AdminCommand> kCommands = {
                  {"QUEUED", "queued"},
                  {"RETAINED", "retained"},
                  {"LOG_BYTES", "log_bytes"},
-                 {"VOTERS", "copies", &CountVoters}}},
+                 {"VOTERS", "copies", &CountVoters},
+                 {"SPLIT", "split"}}},
+    {.group = "cluster",
+     .name = "split",
+     .help =
+         "Double the shards, once every node has been restarted with twice the cluster.shards.\n"
+         "Clients stay connected. It cannot be undone. Without --yes, only say what would happen",
+     .verb = "POST",
+     .path = "/cluster/split",
+     .parameters = {{kFlag, "--yes", "confirm", "Begin the split"}},
+     .format = &FormatSplit},
     {.group = "cluster",
      .name = "status",
      .help = "Show each node's readiness and client count, and whether it leads a shard",

@@ -108,7 +108,7 @@ class SessionExporter {
         // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): Ask() is not thread-safe
         const AdminPort own(port);
         for (std::uint32_t shard = next_shard++; shard < shards; shard = next_shard++) {
-          ReadShard(own, shard);
+          ReadShard(own, shard, shards, "");
         }
       } catch (...) {
         has_failed_ = true;
@@ -122,12 +122,22 @@ class SessionExporter {
     for (auto& reader : readers) reader.get();
   }
 
-  void ReadShard(const AdminPort& port, std::uint32_t shard) {
-    for (std::string cursor; !has_failed_;) {
+  // What was in `shard` when there were `shards`, from the cursor on.
+  void ReadShard(const AdminPort& port, std::uint32_t shard, std::uint32_t shards,
+                 std::string cursor) {
+    while (!has_failed_) {
       const Json page = AskUntilItIsDone(port, "GET", kShardPath,
-                                         {{"shard", std::to_string(shard)}, {"cursor", cursor}});
-      const std::scoped_lock lock(mutex_);
-      for (const Json& first_page : page.at("sessions")) Add(port, first_page);
+                                         {{"shard", std::to_string(shard)},
+                                          {"shards", std::to_string(shards)},
+                                          {"cursor", cursor}});
+      {
+        const std::scoped_lock lock(mutex_);
+        for (const Json& first_page : page.at("sessions")) Add(port, first_page);
+      }
+      shards = std::max(shards, page.value("shards", 0U));
+      for (const Json& child : page.value("children", Json::array())) {
+        ReadShard(port, child.get<std::uint32_t>(), shards, cursor);
+      }
       cursor = page.value("next", "");
       if (cursor.empty()) return;
     }

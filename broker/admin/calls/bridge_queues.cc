@@ -51,7 +51,7 @@ BridgeQueueFront FindBridgeQueueFront(const replica::StoreView& leaders,
   if (!front.found) return front;
   const auto first = FindFirstUndelivered(*record);
   if (!first) return front;
-  const std::uint32_t shard = replica::ShardOf(client_id, leaders.shards());
+  const std::uint32_t shard = leaders.ShardOfClient(client_id);
   front.place = {shard, record->id, first->sequence, first->sequence};
   front.qos = first->qos;
   front.expired = first->sequence > record->queue.sent_up_to() &&
@@ -79,7 +79,7 @@ std::vector<BridgeQueueState> ReadBridgeQueues(const replica::ShardLoop& loop) {
   const replica::StoreView& leaders = loop.view();
   constexpr std::string_view kPrefix = session::kBridgeSessionPrefix;
   std::vector<BridgeQueueState> queues;
-  for (std::uint32_t shard = leaders.range().first; shard < leaders.range().end; ++shard) {
+  for (const std::uint32_t shard : leaders.ListOwn()) {
     if (!leaders.OfShard(shard).leads()) continue;
     const auto& sessions = leaders.shard(shard).sessions().all();
     for (auto at = sessions.lower_bound(kPrefix);

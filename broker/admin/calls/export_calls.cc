@@ -135,7 +135,7 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
                                     catalog = node.store().shared().catalog_source.Get()] {
       std::optional<SessionExport> found;
       if (const replica::SessionRecord* const record = store.view().FindSession(client_id)) {
-        const std::uint32_t shard = replica::ShardOf(client_id, store.view().shards());
+        const std::uint32_t shard = store.view().ShardOfClient(client_id);
         found = BeginExport(*catalog, store, shard, *record);
       }
       return found;
@@ -149,9 +149,10 @@ Outcome ExportSession(NodeCalls& node, const v1::ExportSessionRequest& request,
     QueuePlace& place = running.place;
     std::uint64_t session = 0;
     if (!DecodeCursor(request.cursor(), place.shard, session, place.next, place.last) ||
-        place.shard >= node.store().shards()) {
+        place.shard >= node.store().map().capacity) {
       return RejectCursor();
     }
+    place.shard = node.store().ShardOfClient(request.client_id());  // It may have split.
     place.session = replica::SessionId(session);
   }
   std::size_t bytes = 0;
@@ -179,11 +180,20 @@ RecordSlice<SessionExport> BeginExports(const streams::Catalog& catalog, replica
 Outcome ExportOwnShard(NodeCalls& node, const v1::ExportShardRequest& request,
                        v1::ExportShardResponse& response) {
   std::optional<RecordPlace> place = ParseRecordPlace(request.cursor());
-  if (place && request.cursor().empty()) place->shard = request.shard();
-  if (!place || place->shard != request.shard() || place->shard >= node.store().shards()) {
+  const replica::ShardMap& map = node.store().map();
+  const std::uint32_t shards = node.store().shards();
+  if (request.shard() >= shards) return ReportNoShardLeader();
+  // A child continues with the cursor of the shard that it has split from.
+  if (!place || place->shard >= shards ||
+      (!request.cursor().empty() &&
+       map.GetAncestor(request.shard(), std::max(place->shard + 1, map.shards)) != place->shard)) {
     return RejectCursor();
   }
-  response.set_shards(node.store().shards());
+  place->shard = request.shard();
+  response.set_shards(shards);
+  for (std::uint32_t child = request.shards(); child >= map.shards && child < shards; ++child) {
+    if (map.GetAncestor(child, request.shards()) == request.shard()) response.add_children(child);
+  }
   replica::ShardLoop& store = node.store().OfShard(request.shard());
   std::size_t bytes = 0;
   for (int turn = 0; turn < kPageTurnsMax; ++turn) {
@@ -209,12 +219,14 @@ Outcome ExportOwnShard(NodeCalls& node, const v1::ExportShardRequest& request,
   return {};
 }
 
-// A shard that has left this node reads as empty, so what was read counts only if it still leads.
-Outcome ConfirmLeader(NodeCalls& node, std::uint32_t shard, Outcome read) {
+// A shard that has left this node reads as empty, and one that has split as half. So what was read
+// counts only if it still leads, and the number of shards is still the one from before.
+Outcome ConfirmLeader(NodeCalls& node, std::uint32_t shard, std::uint32_t shards, Outcome read) {
   if (!read.done() && read.kind() != Kind::kNotFound) return read;
   replica::ShardLoop& store = node.store().OfShard(shard);
-  const auto leads =
-      Ask(store.loop(), [&store, shard] { return store.view().OfShard(shard).leads(); });
+  const auto leads = Ask(store.loop(), [&store, shard, shards] {
+    return store.view().shards() == shards && store.view().OfShard(shard).leads();
+  });
   if (!leads) return TooSlow();
   return *leads ? std::move(read) : ReportNoShardLeader();
 }
@@ -222,6 +234,7 @@ Outcome ConfirmLeader(NodeCalls& node, std::uint32_t shard, Outcome read) {
 Outcome ExportShard(const Cluster& cluster, const v1::ExportShardRequest& request,
                     v1::ExportShardResponse& response) {
   if (request.shard() >= cluster.shards()) {
+    if (request.shard() < request.shards()) return ReportNoShardLeader();  // Another node is ahead.
     return {Kind::kInvalid, "shard: expected less than " + std::to_string(cluster.shards())};
   }
   std::vector<std::string> leaders;
@@ -272,11 +285,13 @@ Outcome ExportRetained(NodeCalls& node, const v1::ExportRetainedRequest& request
 
 void AddExportCalls(NodeCalls& node, Cluster& cluster) {
   const auto export_session = [&node](const v1::ExportSessionRequest& request, auto& response) {
-    return ConfirmLeader(node, replica::ShardOf(request.client_id(), node.store().shards()),
-                         ExportSession(node, request, response));
+    const std::uint32_t shards = node.store().shards();
+    return ConfirmLeader(node, node.store().map().ShardOfClient(request.client_id(), shards),
+                         shards, ExportSession(node, request, response));
   };
   const auto export_shard = [&node](const v1::ExportShardRequest& request, auto& response) {
-    return ConfirmLeader(node, request.shard(), ExportOwnShard(node, request, response));
+    const std::uint32_t shards = node.store().shards();
+    return ConfirmLeader(node, request.shard(), shards, ExportOwnShard(node, request, response));
   };
   cluster.Add(rpc::ExportSession, export_session, OnShardLeader());
   cluster.Add(rpc::ExportShard, export_shard,

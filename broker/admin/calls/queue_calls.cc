@@ -25,8 +25,8 @@ std::optional<QueueExtent> FindQueueExtent(const replica::StoreView& store,
                                            const std::string& client_id) {
   const replica::SessionRecord* const record = store.FindSession(client_id);
   if (record == nullptr) return std::nullopt;
-  return QueueExtent{{replica::ShardOf(client_id, store.shards()), record->id, 1,
-                      record->queue.last_sequence(), /*skips_bodies=*/true},
+  return QueueExtent{{store.ShardOfClient(client_id), record->id, 1, record->queue.last_sequence(),
+                      /*skips_bodies=*/true},
                      record->queue.messages().size()};
 }
 

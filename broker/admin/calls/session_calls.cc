@@ -115,7 +115,7 @@ Outcome DeleteSessionAnywhere(const Cluster& cluster, const v1::DeleteSessionReq
 
 void WriteSessionRow(const replica::StoreView& leaders, const replica::SessionRecord& record,
                      v1::Session& session) {
-  const std::uint32_t shard = replica::ShardOf(record.client_id, leaders.shards());
+  const std::uint32_t shard = leaders.ShardOfClient(record.client_id);
   session.set_client_id(record.client_id);
   session.set_user_name(record.user_name);
   session.set_connected(record.connected());

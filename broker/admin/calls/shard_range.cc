@@ -14,6 +14,7 @@ std::uint32_t GetShardOfCursor(std::string_view cursor) {
 
 Outcome FindShardRange(const Cluster& cluster, std::string_view cursor, ShardRange& range) {
   range.shards = cluster.shards();
+  range.map = cluster.map();
   const std::uint32_t first = std::min(GetShardOfCursor(cursor), range.shards - 1);
   std::vector<std::uint32_t> shards(range.shards - first);
   std::iota(shards.begin(), shards.end(), first);

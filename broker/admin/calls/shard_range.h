@@ -21,6 +21,7 @@ struct ShardRange {
   std::string leader;
   std::uint32_t end = 0;     // the first shard after the range
   std::uint32_t shards = 0;  // of the cluster
+  replica::ShardMap map;
 };
 
 // 0 for an empty or invalid cursor.
@@ -36,7 +37,7 @@ void ClipPage(const ShardRange& range, const std::string& cursor_of_end, Rows& r
               std::string& next) {
   if (range.end == range.shards) return;
   const auto is_beyond = [&range](const auto& row) {
-    return replica::ShardOf(row.client_id(), range.shards) >= range.end;
+    return range.map.ShardOfClient(row.client_id(), range.shards) >= range.end;
   };
   rows.erase(std::find_if(rows.begin(), rows.end(), is_beyond), rows.end());
   if (next.empty() || GetShardOfCursor(next) >= range.end) next = cursor_of_end;

@@ -204,7 +204,7 @@ class Lister {
     if (!found) return TooSlow();
     const auto reactor = node_.ReactorOf(found->connection);
     if (found->durable && request_.kind() != kEphemeral) {
-      place.home = replica::ShardOf(client_id, shards_);
+      place.home = node_.store().map().ShardOfClient(client_id, shards_);
       place.client_id = client_id;
     } else if (!found->durable && reactor && request_.kind() != kDurable) {
       place.home = shards_ + *reactor;

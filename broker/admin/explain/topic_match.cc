@@ -225,7 +225,8 @@ class SessionMatch {
   // On each loop in turn. Returns true after its last shard.
   bool MatchSlice(const replica::StoreView& store) {
     std::size_t steps = 0;
-    for (; shard_ < store.range().end; ++shard_, resume_at_.clear()) {
+    if (std::exchange(loop_, &store) != &store) shard_ = store.range().first;
+    for (; shard_ < store.shards(); shard_ = store.range().GetNext(shard_), resume_at_.clear()) {
       // A follower may lag, or be about to delete its replica.
       if (!store.OfShard(shard_).leads()) continue;
       if (!MatchShard(store.OfShard(shard_), steps)) return false;
@@ -246,7 +247,7 @@ class SessionMatch {
       response.mutable_result()->set_refusal(
           "the tenant has used up its share of the retained store");
     }
-    response.set_shards(shard_);
+    response.set_shards(node_.store().shards());
     response.mutable_led_shards()->Add(led_shards_.begin(), led_shards_.end());
   }
 
@@ -291,6 +292,7 @@ class SessionMatch {
   bool exceeds_share_ = false;
   std::map<std::string, v1::ConnectionFacts> connections_;
   std::set<std::uint32_t> led_shards_;
+  const replica::StoreView* loop_ = nullptr;
   std::uint32_t shard_ = 0;
   std::string resume_at_;
 };

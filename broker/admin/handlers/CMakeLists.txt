@@ -16,6 +16,8 @@ tern_library(tern_admin_handlers
     rebalance_service.cc
     session_problems.cc
     shard_calls.cc
+    split_calls.cc
+    split_check.cc
     status_calls.cc
     store_watch.cc
     topic_metrics.cc

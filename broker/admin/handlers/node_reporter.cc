@@ -33,7 +33,7 @@ std::uint64_t ReadUnsigned(const Gauge& gauge) {
 // that is being restored or abandoned has only some of its sessions counted, and is left out.
 v1::NodeReport ReadLedShards(const replica::StoreView& leaders) {
   v1::NodeReport report;
-  for (std::uint32_t shard = leaders.range().first; shard < leaders.range().end; ++shard) {
+  for (const std::uint32_t shard : leaders.ListOwn()) {
     if (leaders.OfShard(shard).leads()) report.add_led_shards(shard);
   }
   const auto sum = [&leaders](Gauge replica::StoreCounters::*gauge) {
@@ -234,6 +234,7 @@ void NodeReporter::ReadResources(v1::NodeReport& report) const {
 bool NodeReporter::ReadMembers(v1::GetOverviewResponse& overview) const {
   replica::ShardLoop& store = sources_.calls.store().first();
   overview.set_shards(store.view().shards());
+  overview.set_target_shards(sources_.calls.store().target_shards());
   const replica::ClusterMembership* const cluster = store.cluster();
   if (cluster == nullptr) {
     v1::OverviewNode& row = *overview.add_nodes();

@@ -1,5 +1,6 @@
 #include "broker/admin/handlers/session_problems.h"
 
+#include <algorithm>
 #include "broker/admin/overview/problem_kinds.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/store/leader/stuck_sessions.h"
@@ -18,6 +19,15 @@ ternmq::admin::v1::NodeFindings FindSessionProblems(const replica::StoreView& sh
                       "the client keeps disconnecting without acknowledging the same message" +
                           (stuck.topic.empty() ? "" : ", on topic " + stuck.topic));
     }
+  }
+  // Its failover takes about a second, and its split about two.
+  constexpr std::uint64_t kLargeShardSessions = 250'000;
+  if (std::ranges::any_of(shards.own(), [](const replica::ShardView& shard) {
+        return shard.leads() && shard.state().totals().sessions > kLargeShardSessions;
+      })) {
+    *findings.add_items() = MakeProblem(
+        problem::kShardLarge, {},
+        "a shard has more than 250,000 sessions, so its failovers are slow; split the shards");
   }
   if (!topic.empty()) {
     *findings.add_items() =

@@ -88,7 +88,19 @@ Outcome ListOwnShards(NodeCalls& node, const v1::ListShardsRequest& /*request*/,
   });
   if (!shards) return TooSlow();
   for (v1::Shard& shard : *shards) response.add_shards()->Swap(&shard);
+  response.set_target_shards(node.store().target_shards());
   return {};
+}
+
+void MarkSplits(v1::ListShardsResponse& response) {
+  const auto shards = static_cast<std::uint32_t>(response.shards_size());
+  if (shards >= response.target_shards()) return response.set_target_shards(shards);
+  const std::uint32_t before = response.target_shards() / 2;
+  for (v1::Shard& shard : *response.mutable_shards()) {
+    const std::uint32_t child = shard.shard() + before;
+    const char* const of_parent = child < shards ? "done" : "waiting";
+    shard.set_split(shard.shard() >= before ? "new" : child == shards ? "splitting" : of_parent);
+  }
 }
 
 // Each shard as its leader has it.
@@ -96,6 +108,7 @@ Outcome ListShards(const Cluster& cluster, const v1::ListShardsRequest& request,
                    v1::ListShardsResponse& response) {
   const auto replies = cluster.CallAll(rpc::ListShards, request);
   for (const auto& reply : replies) {
+    response.set_target_shards(std::max(response.target_shards(), reply.response.target_shards()));
     for (int i = 0; i < reply.response.shards_size(); ++i) {
       const v1::Shard& shard = reply.response.shards(i);
       if (i == response.shards_size()) {
@@ -108,6 +121,7 @@ Outcome ListShards(const Cluster& cluster, const v1::ListShardsRequest& request,
       if (shard.leader() == reply.node) *response.mutable_shards(i) = shard;
     }
   }
+  MarkSplits(response);
   return replies.RequireAny();
 }
 

@@ -45,7 +45,7 @@ void StoreWatch::RunProbe(replica::ShardLoop& loop) {
   const double now_s = ReadSteadySeconds();
   replica::Store& store = loop.store();
   std::vector<NodeFacts::Wait> waits;
-  for (std::uint32_t number = store.range().first; number < store.range().end; ++number) {
+  for (const std::uint32_t number : store.view().ListOwn()) {
     const replica::ShardReplica& shard = store.shard(number);
     const replica::ShardProxy& proxy = shard.proxy();
     const double age_s =

@@ -22,7 +22,7 @@ namespace tern::admin {
 class StoreWatch {
  public:
   explicit StoreWatch(replica::ShardLoops& store)
-      : store_(store), shard_ages_(store.shards()), probes_(store.all().size()) {}
+      : store_(store), shard_ages_(store.map().capacity), probes_(store.all().size()) {}
 
   // The main thread, about once a second while the store runs.
   void Poll();

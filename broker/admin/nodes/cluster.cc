@@ -47,7 +47,7 @@ Outcome Cluster::FindClientLeaders(const std::vector<std::string>& client_ids,
                                    std::vector<std::string>& leaders) const {
   std::vector<std::uint32_t> shards;
   shards.reserve(client_ids.size());
-  for (const std::string& id : client_ids) shards.push_back(replica::ShardOf(id, shards_));
+  for (const std::string& id : client_ids) shards.push_back(map_.ShardOfClient(id, shards_));
   return AwaitLeaders(shards, shards.size(), leaders);
 }
 

@@ -8,6 +8,7 @@
 // Life: all methods are added before the first call. Calls block, and need the node's loops to run.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -21,6 +22,7 @@
 #include "broker/admin/api/call_table.h"
 #include "broker/admin/nodes/node_list.h"
 #include "broker/admin/nodes/replies.h"
+#include "broker/store/protocol/shard_map.h"
 
 namespace tern::admin {
 
@@ -42,9 +44,10 @@ class Cluster {
   static constexpr Seconds kTransferTimeout{1};
   static constexpr std::chrono::milliseconds kRetryPause{50};
 
-  // `self` is the name of this node.
-  Cluster(std::string self, std::uint32_t shards, std::unique_ptr<NodeList> nodes)
-      : self_(std::move(self)), shards_(shards), nodes_(std::move(nodes)) {}
+  // `self` is the name of this node. `shards` is their current number, and outlives this.
+  Cluster(std::string self, const replica::ShardMap& map, const std::atomic<std::uint32_t>& shards,
+          std::unique_ptr<NodeList> nodes)
+      : self_(std::move(self)), map_(map), shards_(shards), nodes_(std::move(nodes)) {}
 
   // A node handler takes the request and the response. A cluster handler takes this cluster before
   // those, and optionally the method. The node handler may be null if no node needs to call it.
@@ -70,6 +73,7 @@ class Cluster {
   [[nodiscard]] const std::string& self() const { return self_; }
   [[nodiscard]] bool is_standalone() const { return nodes_->is_standalone(); }
   [[nodiscard]] std::uint32_t shards() const { return shards_; }
+  [[nodiscard]] const replica::ShardMap& map() const { return map_; }
   [[nodiscard]] NodeList& nodes() const { return *nodes_; }
   // The leader of each client's shard. Fails if one has none.
   Outcome FindClientLeaders(const std::vector<std::string>& client_ids,
@@ -168,7 +172,8 @@ class Cluster {
   Outcome RunOnDirectoryLeader(const char* method, const Message& request, Message& response) const;
 
   const std::string self_;
-  const std::uint32_t shards_;
+  const replica::ShardMap map_;
+  const std::atomic<std::uint32_t>& shards_;
   const std::unique_ptr<NodeList> nodes_;
   CallTable table_;
 };

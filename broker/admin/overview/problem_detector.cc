@@ -162,6 +162,13 @@ ProblemCheck ProblemDetector::CheckCluster(const v1::GetOverviewResponse& overvi
              " shards have no leader, so their sessions are unavailable", kTransientSeconds);
   add_shards(problem::kUnderReplicated, under_replicated_shards,
              " shards lack a replica, so fewer further failures are tolerated", replica_grace_s);
+  if (overview.target_shards() > overview.shards()) {
+    constexpr std::int64_t kSplitSeconds = 60;
+    const std::string shard = std::to_string(overview.shards() - overview.target_shards() / 2);
+    check.findings.push_back({MakeProblem(problem::kSplitStalled, shard,
+                                          "the split of shard " + shard + " has not finished"),
+                              kSplitSeconds});
+  }
   const bool knows_leaders = overview.has_shards_without_leader();
   const bool has_silent_owner =
       std::any_of(overview.nodes().begin(), overview.nodes().end(),

@@ -26,6 +26,8 @@ inline constexpr ProblemKind
     kQuorumLost{"quorum_lost", kCritical, "cluster", "#ternmqquorumlost"},
     kNoServingNode{"no_serving_node", kCritical, "cluster", "#no-serving-node"},
     kShardsWithoutLeader{"shards_without_leader", kCritical, "cluster", "#shards-without-a-leader"},
+    kShardLarge{"shard_large", kWarning, "cluster", "#large-shards"},
+    kSplitStalled{"split_stalled", kWarning, "shard", "#a-split-that-stalls"},
     kUnderReplicated{"under_replicated", kWarning, "cluster", "#ternmqshardsunderreplicated"},
     kReplicasBehind{"under_replicated", kWarning, "node", "#ternmqshardsunderreplicated"},
     kNodeDown{"node_down", kCritical, "node", "#ternmqnodedown"},

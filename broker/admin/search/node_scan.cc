@@ -92,7 +92,9 @@ class SessionScan {
   // On each loop in turn. Returns true after its last shard.
   bool ScanSlice(const replica::StoreView& leaders) {
     std::size_t budget = kScannedRowsPerTurn;
-    for (; shard_ < leaders.range().end; ++shard_) {
+    if (std::exchange(loop_, &leaders) != &leaders) shard_ = leaders.range().first;
+    shards_ = leaders.shards();
+    for (; shard_ < shards_; shard_ = leaders.range().GetNext(shard_)) {
       // A follower may lag, or be about to delete its replica.
       if (!leaders.OfShard(shard_).leads()) {
         matched_by_shard_.erase(shard_);
@@ -106,7 +108,7 @@ class SessionScan {
 
   void WriteResult(v1::ScanResponse& response) const {
     WriteTopRows(top_, response);
-    response.set_shards(shard_);
+    response.set_shards(shards_);
     response.mutable_matched_by_shard()->insert(matched_by_shard_.begin(), matched_by_shard_.end());
   }
 
@@ -149,7 +151,9 @@ class SessionScan {
   std::vector<ReportedConnection> reported_;  // sorted
   TopRows top_{query_};
   std::map<std::uint32_t, std::uint32_t> matched_by_shard_;
+  const replica::StoreView* loop_ = nullptr;
   std::uint32_t shard_ = 0;
+  std::uint32_t shards_ = 0;
   std::string resume_at_ = query_.prefix;
 };
 

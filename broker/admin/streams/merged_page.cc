@@ -156,7 +156,7 @@ bool RefillMergeInputs(NodeCalls& node, const streams::Stream& stream, streams::
     // A large record is fetched only when it is the oldest.
     const bool is_oldest = &inputs[partition] == &oldest && oldest.reply != nullptr;
     read.record_bytes_max = HasFormat13(node) && !is_oldest ? read.bytes_max : UINT32_MAX;
-    calls.push_back({0, stream.ShardOf(partition, node.store().shards()), read});
+    calls.push_back({0, stream.ShardOf(partition, node.store().map().shards), read});
     partitions.push_back(partition);
   }
   const std::vector<StreamReply> replies = CallShards(node, std::move(calls));

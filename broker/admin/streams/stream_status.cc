@@ -33,8 +33,7 @@ StreamStatus FetchStreamStatus(NodeCalls& node, std::shared_ptr<const streams::C
 StreamStatus ReadLedStreams(replica::ShardLoop& store) {
   StreamStatus status{store.store().shared().catalog_source.Get(), session::ReadWallTimeUs()};
   if (status.catalog->empty()) return status;
-  const life::ShardRange& range = store.view().range();
-  for (std::uint32_t shard = range.first; shard < range.end; ++shard) {
+  for (const std::uint32_t shard : store.view().range().List(status.catalog->shards())) {
     const replica::ShardView& view = store.view().OfShard(shard);
     if (view.leads()) status.Add(shard, view.DescribeStreams());
   }

@@ -131,9 +131,10 @@ Publisher::Outcome RoutePublish(const Client& client, const mqtt::MessageView& m
                                 const SharedBytes& shared_payload, std::uint64_t number,
                                 const RetainedVersion& version) {
   Sessions& sessions = client.sessions;
-  Publication publication(message, shared_payload,
-                          {client.handle(), client.id_hash, false, version},
-                          sessions.buffers().frames);
+  Publication publication(
+      message, shared_payload,
+      {.connection = client.handle(), .client_hash = client.id_hash, .version = version},
+      sessions.buffers().frames);
   const Publisher::Outcome outcome = sessions.publisher().Publish(
       publication, {client.handle(), message.qos == QoS::k0 ? 0 : number});
   if (outcome.has_no_route && !message.retain) {

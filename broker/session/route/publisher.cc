@@ -61,6 +61,7 @@ void Publisher::Match(std::string_view topic) {
   hashed_tag_ = 0;
   do {
     stamp_ = index_.Now();
+    routed_shards_ = index_.routed_shards();
     index_.Match(topic, found_);
   } while (index_.Now() != stamp_);
 }
@@ -375,7 +376,7 @@ bool Publisher::IsAddressed(const routing::MatchedSlot& matched, routing::Destin
   if (shard == DestinationOf(SectionOf(shard), SectionName::kSelf)) return false;
   if (std::exchange(hashed_tag_, tagged.raw() & tag::kMask) != (tagged.raw() & tag::kMask)) {
     ReadClientId(matched_topic_, GetIdLevel(tagged), client_id_);
-    hashed_shard_ = routing::ShardOf(client_id_, GetShardCount(tagged));
+    hashed_shard_ = routing::ShardOfClient(client_id_, GetShardCount(tagged), routed_shards_);
   }
   return hashed_shard_ == SectionOf(shard);
 }
@@ -425,6 +426,7 @@ void Publisher::TellGroups(Target& catch_all) const {
   }
   Origin origin = publication.origin();
   origin.is_unconfirmed = is_unconfirmed;
+  origin.routed_shards = routed_shards_;
   store_->Publish(target.destination, message, payload, origin, target.slots, stamp_, ticket);
   return ticket.number != 0;
 }

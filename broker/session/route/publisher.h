@@ -182,7 +182,8 @@ class Publisher {
   Store* store_ = nullptr;
   Tracer* tracer_ = nullptr;
   routing::MatchBuffer found_;
-  routing::Stamp stamp_;               // of found_
+  routing::Stamp stamp_;  // of found_
+  std::uint16_t routed_shards_ = 0;
   std::string matched_topic_;          // likewise
   std::uint64_t matched_version_ = 0;  // likewise
   std::uint32_t hashed_tag_ = 0;       // likewise: the last template's tag; 0: none

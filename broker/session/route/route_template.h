@@ -8,7 +8,7 @@
 // In the index, a shard's destination can have a tag:
 //
 //   covered   on the leader's node, for a filter that is not advertised because its template is
-//   template  the ID's level, and the number of shards that the ID is hashed to
+//   template  the ID's level, and the number of shards at bootstrap
 #pragma once
 
 #include <cstdint>

@@ -37,6 +37,17 @@ bool OpenCalls::Accept(net::ConnectionHandle connection, const streams::Reply& r
   return true;
 }
 
+void OpenCalls::MoveSessionCalls(absl::FunctionRef<bool(net::ConnectionHandle)> is_moved,
+                                 OpenCalls& to) {
+  for (auto next = calls_.begin(); next != calls_.end();) {
+    const auto call = next++;
+    if (std::holds_alternative<streams::call::SavePositions>(call->second.last->body) &&
+        is_moved(net::ConnectionHandle::FromRaw(call->first.first))) {
+      to.calls_.insert(calls_.extract(call));
+    }
+  }
+}
+
 std::vector<request::StreamCall> OpenCalls::TakeRepeats() {
   std::vector<request::StreamCall> repeats;
   for (auto& [key, open] : calls_) {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <absl/container/btree_set.h>
+#include <absl/functional/function_ref.h>
 
 #include <cstdint>
 #include <map>
@@ -27,6 +28,8 @@ class OpenCalls {
   [[nodiscard]] bool Accept(net::ConnectionHandle connection, const streams::Reply& reply);
   // For a new leader, who must get them.
   [[nodiscard]] std::vector<request::StreamCall> TakeRepeats();
+  // Those for the sessions of these connections go to the calls of another shard.
+  void MoveSessionCalls(absl::FunctionRef<bool(net::ConnectionHandle)> is_moved, OpenCalls& to);
   void Clear() { calls_.clear(); }
 
  private:

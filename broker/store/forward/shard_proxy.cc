@@ -301,15 +301,19 @@ void ShardProxy::SetLeader(Transport* leader) {
 // A leader that was sent an end may have let the client's next connection in, and lost the last
 // messages of this one. Repeated, they would come behind those of the next (G4).
 void ShardProxy::GiveUpMessagesOfEnded() {
-  std::vector<Awaited> given_up;
   for (const std::uint64_t order : pending_.ListNumbers()) {
-    const Pending& end = pending_.Get(order);
-    if (end.awaited.response != Response::kEnded) continue;
-    for (const PendingRef& each : by_connection_.at(end.awaited.connection).others) {
-      const Request& request = pending_.Get(each.order).request;
-      if (FindMessage(request) != nullptr && !IsUnrepeatableWrite(request))
-        given_up.push_back(pending_.Get(each.order).awaited);
-    }
+    const Pending* const end = pending_.Find(order);
+    if (end != nullptr && end->awaited.response == Response::kEnded)
+      GiveUpMessages(end->awaited.connection);
+  }
+}
+
+void ShardProxy::GiveUpMessages(net::ConnectionHandle connection) {
+  std::vector<Awaited> given_up;
+  for (const PendingRef& each : by_connection_.at(connection).others) {
+    const Pending& pending = pending_.Get(each.order);
+    if (FindMessage(pending.request) != nullptr && !IsUnrepeatableWrite(pending.request))
+      given_up.push_back(pending.awaited);
   }
   for (const Awaited& awaited : given_up) Complete(awaited);
   counters_.Drop(session::DropReason::kLeaderChanged, given_up.size());

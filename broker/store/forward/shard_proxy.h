@@ -13,6 +13,7 @@
 
 #include <absl/container/inlined_vector.h>
 #include <absl/functional/any_invocable.h>
+#include <absl/functional/function_ref.h>
 
 #include <algorithm>
 #include <cstddef>
@@ -77,6 +78,17 @@ class ShardProxy {
   void SetLeader(Transport* leader);
   void ContinueResume();
   [[nodiscard]] bool CanContinueResume() const;
+  // How the shard is divided.
+  struct Division {
+    absl::FunctionRef<bool(std::string_view client_id)> is_moved;
+    // The connection has ended, and its End waits here or in the router.
+    absl::FunctionRef<bool(net::ConnectionHandle)> is_ending;
+    // What the child is to get of an unanswered publish, which stays here too.
+    absl::FunctionRef<std::optional<request::Publish>(request::Publish&)> copy;
+  };
+  // Gives the proxy of a new shard its connections with their requests, and the copies. All keep
+  // their numbers, because the child has inherited what the shard has taken. Neither has a leader.
+  void Split(ShardProxy& child, const Division& division);
   // This node's incarnation has ended, and with it all connections.
   void Clear();
   // Frees the memory that a burst of requests has left behind.
@@ -197,8 +209,11 @@ class ShardProxy {
   [[nodiscard]] PendingRefs* FindPending(net::ConnectionHandle connection);
   void RefuseRetainedWrite(const session::Ticket& ticket);
   void GiveUpMessagesOfEnded();
+  void GiveUpMessages(net::ConnectionHandle connection);
   void GiveUpUnrepeatableWrites();
   void SendResumeSlice();
+  void SplitRequests(ShardProxy& child, const Division& division, net::ConnectionHandle connection,
+                     PendingRefs::Queue PendingRefs::*queue);
   [[nodiscard]] Connection* Find(net::ConnectionHandle connection);
 
   const NodeNumber self_;

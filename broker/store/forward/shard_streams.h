@@ -20,10 +20,11 @@ struct ShardStreams {
     return (id.raw() - kFirstId) / 2;
   }
 
-  // `port` is null on a standalone node. `taker` gets the records of both streams.
+  // `shards` at bootstrap. `port` is null on a standalone node. `taker` gets the records of both
+  // streams.
   ShardStreams(std::uint32_t shard, std::uint32_t shards, wire::StreamPort* stream_port,
                wire::Taker& record_taker, BodyEnvironment& body_environment)
-      : requests((shards == 1 ? 2 : kFirstId) + 2ULL * shard),
+      : requests((shards == 1 && shard == 0 ? 2 : kFirstId) + 2ULL * shard),
         events(requests.raw() + 1),
         port(stream_port),
         taker(record_taker),

@@ -41,7 +41,7 @@ void ExpirySweeper::MaybeSweep() {
     if (!is_whole_pass_) client_id_ = tenancy::kPrefix;
   }
   if (is_whole_pass_) wholly_swept_ms_ = swept_ms_;
-  Slice slice(DivideSlice(kSliceItems, context_.node.map.shards));
+  Slice slice(DivideSlice(kSliceItems, context_.node.map.capacity));
   AcknowledgeEntry entry;
   const auto& records = context_.state->sessions().all();
   auto next = records.lower_bound(client_id_);

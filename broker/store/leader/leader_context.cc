@@ -40,7 +40,7 @@ LeaderContext::LeaderContext(NodeContext& node_context, std::uint32_t number)
       settings(node.settings),
       counters(node.counters),
       shard(number),
-      history(std::max<std::size_t>(16, node.options.history_clients / node.map.shards)),
+      history(std::max<std::size_t>(16, node.options.history_clients / node.map.capacity)),
       lists(node.index, shard, node.map.shards,
             {std::bind_front(&LeaderContext::MakeScope, this),
              [this](const RouteKey& route) { ReportRoute(route, /*is_repeat=*/false); },

@@ -49,6 +49,7 @@ struct LeaderContext {
   std::int64_t now_ms = 0;       // of the loop
   std::uint64_t message_ms = 0;  // see MessageClock; advances only while it leads
   bool leads = false;
+  bool is_draining = false;   // before a split
   bool is_upgrading = false;  // see ShardUpgrade
 
   LeaderOutput output;

@@ -51,8 +51,8 @@ struct LeaderOptions {
 
 // What the leaders of all threads have in common. Thread-safe.
 struct SharedByLeaders {
-  explicit SharedByLeaders(std::uint32_t shards, std::uint32_t loops = 1)
-      : catalog_source(shards), ledger(shards, loops), delivered_items(shards) {}
+  explicit SharedByLeaders(const ShardMap& map, std::uint32_t loops = 1)
+      : catalog_source(map.shards), ledger(map.at_start, loops), delivered_items(map.capacity) {}
 
   void NoteVersionedWrite() {
     if (has_versioned_writes.Value() == 0) has_versioned_writes.Set(1);
@@ -81,6 +81,7 @@ struct NodeContext {
   LiveNodes nodes;
 
   directory::FormatVersion format = life::kUnderstood;  // that all nodes support
+  std::uint32_t shards = map.at_start;                  // as far as this thread knows
   std::uint32_t required_seal = 0;                      // see ShardUpgrade
   bool compares_replicas = false;
   std::uint64_t queue_memory = UINT64_MAX;  // of all shards

@@ -44,9 +44,9 @@ std::uint64_t GetBacklogShare(const NodeContext& node) {
   constexpr std::uint64_t kShareMin = std::uint64_t{8} << 10U;
   const std::uint64_t readers =
       std::max<std::int64_t>(node.shared.backlog_readers.use_count() - 1, 1);
-  const std::uint64_t memory =
-      node.reclaim_bytes == 0 ? node.queue_memory
-                              : std::min(node.queue_memory, node.reclaim_bytes * node.map.shards);
+  const std::uint64_t memory = node.reclaim_bytes == 0
+                                   ? node.queue_memory
+                                   : std::min(node.queue_memory, node.reclaim_bytes * node.shards);
   return std::max(std::max<std::uint64_t>(memory / 2, kPageBytes) / readers, kShareMin);
 }
 

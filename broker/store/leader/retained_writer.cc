@@ -234,7 +234,7 @@ void RetainedWriter::Flush() {
       context_.retained.unlogged() >= kUnloggedMax ||
       unlogged_bytes_ >= kUnloggedBytesMax / context_.node.map.CountRetainedShards();
   const bool due = context_.now_ms >= GetNextDeadline() || (is_full && !has_deferred_);
-  if (!due && !context_.node.is_stopping) return;
+  if (!due && !context_.node.is_stopping && !context_.is_draining) return;
   unlogged_bytes_ = 0;
   unlogged_since_ms_ = context_.now_ms;
   for (std::string& topic : context_.retained.TakeUnlogged()) {

@@ -26,7 +26,7 @@ class SessionGate {
         owners_(owners),
         subscribes_(subscribes),
         dispatcher_(dispatcher),
-        slice_items_(DivideSlice(context.node.options.slice_items, context.node.map.shards)) {}
+        slice_items_(DivideSlice(context.node.options.slice_items, context.node.map.capacity)) {}
 
   // The gate is then closed.
   void BecomeLeader() { dispatcher_.HoldNewReplays(); }

@@ -41,7 +41,7 @@ void ShardLeader::BecomeLeader(raft::Term term) {
 }
 
 void ShardLeader::ContinueRoleChange() {
-  Slice slice(DivideSlice(context_.node.options.slice_items, context_.node.map.shards));
+  Slice slice(DivideSlice(context_.node.options.slice_items, context_.node.shards));
   if (role_ == Role::kClearing) {
     if (!owners_.Abandon(slice) || !context_.retained.Clear(slice)) return;
     role_ = Role::kFollower;
@@ -96,7 +96,7 @@ void ShardLeader::StepDown() {
   is_elected_ = false;
   if (role_ != Role::kRestoring && role_ != Role::kLeader) return;
   role_ = Role::kClearing;
-  context_.leads = false;
+  context_.leads = context_.is_draining = false;
   ++context_.leadership;
   stale_commands_ += proposals_.Clear();
   restored_topic_.clear();
@@ -132,6 +132,11 @@ void ShardLeader::LoseNode(NodeNumber node, Incarnation incarnation) {
   streams_.LoseNode(node);
 }
 
+bool ShardLeader::IsDrained() const {
+  return outbox_.is_idle() && proposals_.is_idle() && !body_writer_.is_holding() &&
+         context_.bodies.pending_bytes == 0;
+}
+
 ShardLeader::Status ShardLeader::GetStatus() const {
   const bool is_changing = role_ != (is_elected_ ? Role::kLeader : Role::kFollower);
   const bool awaits_log = role_ == Role::kFollower && stale_commands_ != 0;
@@ -148,7 +153,7 @@ void ShardLeader::BeginUpgrade() {
   if (sealed == 0 && required > ShardUpgrade::kProvisionalSeal) {
     proposals_.Add(SealEntry{ShardUpgrade::kProvisionalSeal}, OtherProposal{});
   }
-  upgrade_.emplace(*context_.state, context_.shard, context_.node.map.shards);
+  upgrade_.emplace(*context_.state, context_.shard, context_.node.shards);
   for (const std::uint32_t other : upgrade_->awaited()) {
     context_.output.requests.emplace_back(
         request::ReadPicks{{{}, other + 1ULL}, context_.shard, other});
@@ -233,7 +238,7 @@ void ShardLeader::FlushDeliveries() {
 
 void ShardLeader::MaybeCompareReplicas() {
   const std::int64_t interval_ms =
-      kCompareMs * std::max(context_.node.map.shards / kShardsAtFullRate, 1U);
+      kCompareMs * std::max(context_.node.shards / kShardsAtFullRate, 1U);
   if (context_.now_ms < compared_ms_ + interval_ms) return;
   compared_ms_ = context_.now_ms;
   comparer_.Propose(*context_.state);

@@ -49,6 +49,11 @@ class ShardLeader {
   void LoseNode(NodeNumber node, Incarnation incarnation);
   [[nodiscard]] bool IsLosing(NodeNumber node) const { return context_.lost_nodes.contains(node); }
 
+  // From now on this leadership ignores requests, and finishes those that it has taken.
+  void BeginDrain() { context_.is_draining = true; }
+  // The outbox is empty, and everything has been offered to the log.
+  [[nodiscard]] bool IsDrained() const;
+
   // Ignored unless it leads. The proxy repeats the request to the next leader.
   void Step(const Request& request);
   // `now_ms` is the loop's.

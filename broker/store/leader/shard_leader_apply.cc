@@ -39,6 +39,7 @@ void ShardLeader::Apply(group::Tag tag, const Applied& applied, bool ends_batch)
 }
 
 void ShardLeader::Drop(group::Tag tag) {
+  if (tag == group::Tag(0)) return;  // of a ShardSplitter
   if (!proposals_.Knows(tag)) --stale_commands_;
   // Otherwise leadership is lost, and StepDown() follows.
   for (; proposals_.Knows(tag); proposals_.Pop()) static_cast<void>(proposals_.GetNext(tag));

@@ -8,7 +8,13 @@
 namespace tern::replica {
 
 void ShardLeader::Step(const Request& request) {
-  if (context_.leads) Visit([this](const auto& kind) { Handle(kind); }, request);
+  if (context_.is_draining) [[unlikely]] {
+    const auto* const publish = std::get_if<request::Publish>(&request);
+    if (publish != nullptr && publish->ticket.number == 0)
+      context_.counters.Drop(session::DropReason::kLeaderChanged);
+  } else if (context_.leads) {
+    Visit([this](const auto& kind) { Handle(kind); }, request);
+  }
 }
 
 Source ShardLeader::GetSource(const session::Ticket& ticket, const RequestNumber& number) const {

@@ -80,7 +80,8 @@ void ShardGroups::AddGroup(raft::GroupId group, std::unique_ptr<group::Machine> 
   } else {
     setup.config.quiet_ticks = kQuietTicks;
   }
-  if (!peers_ || peers_->record.OfFounders()) {
+  // Later shards begin with a seed.
+  if ((!peers_ || peers_->record.OfFounders()) && group.raw() <= shards()) {
     std::vector<raft::ReplicaId> founders;
     const std::size_t count = peers_ ? peers_->record.founders.size() : 1;
     for (std::size_t i = 1; i <= count; ++i) founders.emplace_back(i);

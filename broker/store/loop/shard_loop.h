@@ -20,6 +20,7 @@
 #include "broker/session/observe/limit_log.h"
 #include "broker/store/loop/event_link.h"
 #include "broker/store/loop/group_commit.h"
+#include "broker/store/loop/shard_capacity.h"
 #include "broker/store/membership/cluster_membership.h"
 #include "broker/store/store.h"
 
@@ -39,13 +40,14 @@ class ShardLoop final : private net::TurnHook, private net::TimerOwner {
     routing::EpochDomain& epochs;
     routing::Index& index;
     const config::Mqtt& settings;
-    std::uint32_t shards = 1;
-    std::uint32_t loops = 1;  // fewer are made if there are fewer shards
+    std::uint32_t shards = 1;  // at bootstrap
+    std::uint32_t loops = 1;   // fewer are made if there are fewer shards
     StoreOptions store = {};
     net::LoopOptions loop = {};
     PacingOptions pacing = {};
     const ClusterEnvironment* cluster = nullptr;          // null on a standalone node,
     directory::FormatVersion format = life::kUnderstood;  // which writes this format
+    ShardCapacity capacity = {};
   };
   // Makes the host of a loop's Raft groups. `transport` is null on a standalone node.
   using MakeHosting =

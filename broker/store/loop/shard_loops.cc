@@ -12,21 +12,30 @@ namespace tern::replica {
 namespace {
 
 ShardMap MakeShardMap(const ShardLoop::Environment& environment) {
-  if (environment.cluster == nullptr) return {environment.shards};
-  return {environment.shards, environment.cluster->record.retained_stride()};
+  const std::uint32_t at_start = std::max(environment.shards, environment.capacity.at_start);
+  return {environment.shards,
+          environment.cluster == nullptr ? 1U : environment.cluster->record.retained_stride(),
+          at_start, std::max(at_start, environment.capacity.capacity)};
+}
+
+// A shard that has not split yet shares its loop with its child.
+std::uint32_t CountLoops(const ShardLoop::Environment& environment) {
+  const ShardMap map = MakeShardMap(environment);
+  return std::min({environment.loops, directory::GetLastDoubling(map.shards, map.at_start),
+                   life::ShardRange::kLoopsMax});
 }
 
 }  // namespace
 
 ShardLoops::ShardLoops(const Environment& environment, const ShardLoop::MakeHosting& make_hosting)
-    : shared_(environment.index, MakeShardMap(environment),
-              std::min({environment.loops, environment.shards, life::ShardRange::kLoopsMax}),
+    : shared_(environment.index, MakeShardMap(environment), CountLoops(environment),
               environment.store.leader.slice_items) {
   const auto wake = [this](std::uint32_t loop) { loops_[loop]->loop().PostCall([] {}); };
   shared_.ledger.SetWake(wake);
   shared_.post = std::bind_front(&ShardLoops::Post, this);
   if (environment.cluster != nullptr) {
-    control_ = MakeControlLoop(*environment.cluster, environment.loop, shared_.loops, wake);
+    control_ = MakeControlLoop(*environment.cluster, environment.loop, shared_.GetRange(0),
+                               environment.capacity.stored, wake);
   }
   std::vector<group::Host*> hosts;
   while (loops_.size() < shared_.loops) {
@@ -42,9 +51,8 @@ ShardLoops::ShardLoops(const Environment& environment, const ShardLoop::MakeHost
 std::unique_ptr<Membership> ShardLoops::MakeMembership(const Environment& environment,
                                                        net::Loop& loop) {
   if (control_ != nullptr) {
-    return std::make_unique<ClusterMembership>(
-        *environment.cluster, *control_, loop,
-        life::ShardRange(shards(), shared_.loops, loop.id()));
+    return std::make_unique<ClusterMembership>(*environment.cluster, *control_, loop,
+                                               shared_.GetRange(loop.id()));
   }
   // A leader publishes wills at once, and their owners are checked. Only Open() gets here.
   return std::make_unique<StandaloneMembership>(environment.format, [this, &loop] {

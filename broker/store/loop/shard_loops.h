@@ -69,9 +69,16 @@ class ShardLoops {
     return *loops_[first().view().range().LoopOf(shard)];
   }
   [[nodiscard]] ShardLoop& OfClient(std::string_view client_id) const {
-    return OfShard(shared_.map.ShardOfClient(client_id));
+    return OfShard(ShardOfClient(client_id));
   }
-  [[nodiscard]] std::uint32_t shards() const { return shared_.map.shards; }
+  // Those that exist now. A split raises the number.
+  [[nodiscard]] std::uint32_t shards() const { return shared_.shards; }
+  // Higher than shards() while they are being doubled.
+  [[nodiscard]] std::uint32_t target_shards() const { return shared_.target_shards; }
+  [[nodiscard]] const ShardMap& map() const { return shared_.map; }
+  [[nodiscard]] std::uint32_t ShardOfClient(std::string_view client_id) const {
+    return map().ShardOfClient(client_id, shards());
+  }
   [[nodiscard]] SharedState& shared() { return shared_; }
   // The loop of group 0.
   [[nodiscard]] net::Loop& accounts_loop() const {

@@ -7,6 +7,7 @@
 #include "broker/store/upgrade/directory_upgrade.h"
 #include "cluster/directory/placement.h"
 #include "cluster/life/duties.h"
+#include "storage/base/fatal.h"
 #include "storage/base/log.h"
 
 namespace tern::replica {
@@ -61,7 +62,9 @@ class ClusterMembership::Messages final : public session::HandoffReceiver {
 };
 
 std::unique_ptr<ControlLoop> MakeControlLoop(const ClusterEnvironment& environment,
-                                             const net::LoopOptions& options, std::uint32_t loops,
+                                             const net::LoopOptions& options,
+                                             const life::ShardRange& range,
+                                             std::uint32_t stored_shards,
                                              std::function<void(std::uint32_t)> wake_store) {
   return std::make_unique<ControlLoop>(
       life::MemberOptions{environment.record,
@@ -73,10 +76,10 @@ std::unique_ptr<ControlLoop> MakeControlLoop(const ClusterEnvironment& environme
                           environment.desk,
                           environment.placement,
                           GetDirectoryUpgradeStep,
-                          environment.disk_alarm},
+                          environment.disk_alarm,
+                          stored_shards},
       ControlLoop::Environment{environment.channel, environment.licence, environment.on_lease,
-                               std::move(wake_store),
-                               life::ShardRange(environment.record.shards, loops), options});
+                               std::move(wake_store), range, options});
 }
 
 ClusterMembership::ClusterMembership(const ClusterEnvironment& environment, ControlLoop& control,
@@ -233,6 +236,15 @@ std::uint64_t ClusterMembership::GetLeaderTerm(raft::Term term) const {
   return member_.leads() ? member_.term().raw() : 0;
 }
 
+void ClusterMembership::ReportSplit(std::uint32_t child, bool finishes) {
+  member_.SendToLeader(
+      directory::SplitStep{directory::ShardNumber(static_cast<std::uint16_t>(child)), finishes});
+}
+
+raft::Membership ClusterMembership::GetFirstMembers(std::uint32_t child) const {
+  return life::GetFirstMembers(member_.directory().placement().shards().at(child));
+}
+
 void ClusterMembership::ReportHash(std::uint32_t shard, raft::LogIndex index, std::uint64_t hash,
                                    const std::string& part) {
   transfers_->Compare(raft::GroupId(ShardMap::GroupOf(shard)), index, hash, part);
@@ -323,6 +335,14 @@ void ClusterMembership::OnReportedDown() {
 void ClusterMembership::OnNodes() {
   const directory::Directory& directory = member_.directory();
   if (!directory.founded()) return;
+  const directory::Placement& placement = directory.placement();
+  if (placement.GetTargetShards() > range_.shards) {
+    log::Fatal(ExitCode::kConfiguration,
+               "the cluster has more shards than this node has room for; set cluster.shards to "
+               "their number and start it again",
+               {{"shards", placement.GetTargetShards()}});
+  }
+  store_->SetShards(placement.CountServingShards(), placement.is_splitting());
   balanced_ms_ = 0;  // Who is to lead what may have changed.
   balancer_.UpdatePlacement();
   links_.clear();
@@ -331,7 +351,7 @@ void ClusterMembership::OnNodes() {
   const auto& nodes = directory.nodes().all();
   for (const auto& [id, node] : nodes) {
     if (node.Gone()) continue;
-    for (std::uint64_t number = 0; number <= environment_.record.shards; ++number) {
+    for (std::uint64_t number = 0; number <= placement.shards().size(); ++number) {
       const raft::GroupId group(number);
       const raft::ReplicaId replica = balancer_.FindReplica(id, group);
       if (replica != raft::kNoReplica) SetReplica(group, replica, node.name);

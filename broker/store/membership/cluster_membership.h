@@ -66,7 +66,8 @@ struct ClusterEnvironment {
 };
 
 [[nodiscard]] std::unique_ptr<ControlLoop> MakeControlLoop(
-    const ClusterEnvironment& environment, const net::LoopOptions& options, std::uint32_t loops,
+    const ClusterEnvironment& environment, const net::LoopOptions& options,
+    const life::ShardRange& range, std::uint32_t stored_shards,
     std::function<void(std::uint32_t loop)> wake_store);
 
 class ClusterMembership final : public Membership, private life::Member::Listener {
@@ -82,6 +83,8 @@ class ClusterMembership final : public Membership, private life::Member::Listene
     if (member_.has_new_view()) Poll();
   }
   [[nodiscard]] bool MayLead(std::uint32_t shard) override;
+  void ReportSplit(std::uint32_t child, bool finishes) override;
+  [[nodiscard]] raft::Membership GetFirstMembers(std::uint32_t child) const override;
   [[nodiscard]] std::uint64_t GetLeaderTerm(raft::Term term) const override;
   [[nodiscard]] bool HasLease() const override {
     return environment_.licence.NowMs() < environment_.licence.until_ms();
@@ -119,9 +122,9 @@ class ClusterMembership final : public Membership, private life::Member::Listene
   // The name of the node that leads a shard of this thread; empty if none is known.
   [[nodiscard]] std::string GetShardLeader(std::uint32_t shard) const;
   [[nodiscard]] std::string LeaderOf(std::string_view client_id) const {
-    return GetShardLeader(ShardOf(client_id, shards()));
+    return GetShardLeader(store_->view().ShardOfClient(client_id));
   }
-  [[nodiscard]] std::uint32_t shards() const { return environment_.record.shards; }
+  [[nodiscard]] std::uint32_t shards() const { return store_->view().shards(); }
   // How many shards this thread leads. Any thread.
   [[nodiscard]] const Gauge& leads() const { return leads_; }
   [[nodiscard]] Store& store() const { return *store_; }

@@ -21,6 +21,10 @@ class StandaloneMembership final : public Membership {
   void Attach(Store& store, ShardHosting& hosting) override;
   void Poll() override;
   [[nodiscard]] bool MayLead(std::uint32_t /*shard*/) override { return is_ready_ == nullptr; }
+  void ReportSplit(std::uint32_t child, bool finishes) override;
+  [[nodiscard]] raft::Membership GetFirstMembers(std::uint32_t /*child*/) const override {
+    return {{raft::ReplicaId(1)}, {}, raft::ReplicaId(1)};
+  }
 
  private:
   const directory::FormatVersion format_;

@@ -81,6 +81,13 @@ class NumberedQueue {
     return numbers;
   }
 
+  // For a queue that has never had an item: it goes on from `number`, and may take older ones.
+  void StartAt(std::uint64_t number) {
+    TERN_CHECK(next_number() == 1, "numbers are never reused");
+    first_ = number;
+  }
+  void Inherit(std::uint64_t number, Item&& item) { overdue_.emplace(number, std::move(item)); }
+
   void Clear() {
     overdue_.clear();
     while (!recent_.empty()) PopFront();

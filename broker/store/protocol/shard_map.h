@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "broker/routing/shard_hash.h"
+#include "cluster/directory/shard_family.h"
 
 namespace tern::replica {
 
@@ -20,21 +21,30 @@ using routing::ShardOf;
   return user_name.empty() ? 0 : HashText(user_name);
 }
 
-// Both values are fixed at bootstrap.
+// What is fixed for a process. Splits raise the current number of shards, from `at_start` up to
+// `capacity`.
 struct ShardMap {
-  std::uint32_t shards = 1;
+  std::uint32_t shards = 1;  // at bootstrap; only these hold retained messages and streams
   // Retained messages are in the shards whose numbers are multiples of this. Above 1 only in some
   // clusters that were bootstrapped before cluster format 10.
   std::uint32_t retained_stride = 1;
+  std::uint32_t at_start = shards;
+  std::uint32_t capacity = at_start;
 
-  [[nodiscard]] constexpr std::uint32_t ShardOfClient(std::string_view client_id) const {
-    return ShardOf(client_id, shards);
+  [[nodiscard]] constexpr bool may_split() const { return capacity > at_start; }
+  [[nodiscard]] constexpr std::uint32_t ShardOfClient(std::string_view client_id,
+                                                      std::uint32_t count) const {
+    return routing::ShardOfClient(client_id, shards, count);
+  }
+  [[nodiscard]] constexpr std::uint32_t GetAncestor(std::uint32_t shard,
+                                                    std::uint32_t count) const {
+    return directory::GetAncestor(shards, shard, count);
   }
   [[nodiscard]] constexpr std::uint32_t ShardOfRetained(std::string_view topic) const {
     return ShardOf(topic, CountRetainedShards()) * retained_stride;
   }
   [[nodiscard]] constexpr bool HoldsRetained(std::uint32_t shard) const {
-    return shard % retained_stride == 0;
+    return shard < shards && shard % retained_stride == 0;
   }
   [[nodiscard]] constexpr std::uint32_t CountRetainedShards() const {
     return (shards + retained_stride - 1) / retained_stride;

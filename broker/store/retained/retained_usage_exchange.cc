@@ -20,7 +20,7 @@ std::vector<std::uint8_t> RetainedUsageExchange::TakeReport(std::uint64_t now_ms
   const bool is_full = now_ms >= full_report_at_ms_;
   if (is_full) full_report_at_ms_ = now_ms + kFullReportIntervalMs;
   std::vector<std::uint32_t> due;
-  for (std::uint32_t shard = range_.first; shard < range_.end; ++shard) {
+  for (std::uint32_t shard = range_.first; shard < std::min(range_.end, layout.shards); ++shard) {
     std::optional<RetainedUsage>& reported = reported_[shard];
     if (!budget_.IsLed(shard)) {
       reported.reset();

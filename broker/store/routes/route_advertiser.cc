@@ -83,6 +83,13 @@ void RouteAdvertiser::BecomeLeader(std::uint32_t shard, std::uint64_t term,
   for (auto& [node, peer] : peers_) BeginFullSet(peer, RouteOwner::Shard(shard), term);
 }
 
+bool RouteAdvertiser::HasSentAll(std::uint32_t shard) const {
+  const RouteOwner owner = RouteOwner::Shard(shard);
+  return IsLocal(owner) && std::ranges::none_of(peers_, [owner](const auto& entry) {
+           return entry.second.IsAwaited() && entry.second.unfinished.contains(owner);
+         });
+}
+
 bool RouteAdvertiser::IsLocal(RouteOwner owner) const {
   if (!owner.is_shard()) return true;
   const auto led = leaderships_.find(owner.shard());
@@ -95,7 +102,7 @@ void RouteAdvertiser::BeginFullSet(Peer& peer, RouteOwner owner, std::uint64_t t
   if (peer.unfinished.empty()) peer.scan.Rewind();
   // A route that is added from now on is advertised as a change.
   peer.unfinished[owner] =
-      HasRoutes(index_, owner, table_.shards()) ? peer.scan.GetLapEnd() : peer.scan.position();
+      HasRoutes(index_, owner, table_.map().shards) ? peer.scan.GetLapEnd() : peer.scan.position();
 }
 
 bool RouteAdvertiser::Peer::NeedsScan() const {

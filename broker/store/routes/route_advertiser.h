@@ -43,6 +43,8 @@ class RouteAdvertiser {
   void RemovePeer(NodeNumber node) { peers_.erase(node); }
   // The peer has all routes of this node's clients, and all that a SUBACK did not wait for.
   [[nodiscard]] bool IsSynced(NodeNumber node) const;
+  // The shard is led here, and all its routes have been sent to the peers that SUBACKs wait for.
+  [[nodiscard]] bool HasSentAll(std::uint32_t shard) const;
 
   // The shard's subscriptions are in the index, while RouteTable::CountStepDowns() is `step_downs`.
   void BecomeLeader(std::uint32_t shard, std::uint64_t term, std::uint64_t step_downs);

@@ -88,6 +88,8 @@ class RouteExchange final : private wire::Taker {
     advertiser_.RepeatRoute(shard, key);
   }
   void Await(std::function<void()> done) { advertiser_.AwaitRoutes(std::move(done)); }
+  // See RouteAdvertiser.
+  [[nodiscard]] bool HasSentAll(std::uint32_t shard) const { return advertiser_.HasSentAll(shard); }
   [[nodiscard]] const Histogram& barrier_seconds() const { return advertiser_.barrier_seconds(); }
   [[nodiscard]] const Counter& routes_sent() const { return advertiser_.routes_sent(); }
   [[nodiscard]] std::uint64_t CountScanned() const { return environment_.index.Stats().enumerated; }

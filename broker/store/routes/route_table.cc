@@ -27,9 +27,21 @@ std::optional<routing::SharedDestination> FindMembers(const routing::Index& inde
 
 }  // namespace
 
-RouteTable::RouteTable(routing::Index& index, std::uint32_t shards, std::size_t slice_items)
-    : index_(index), old_routes_(index, slice_items), shards_(shards) {
+RouteTable::RouteTable(routing::Index& index, const ShardMap& map, std::size_t slice_items)
+    : index_(index), map_(map), old_routes_(index, slice_items), shards_(map.capacity) {
   BeginIncarnation(0);
+  SetShards(map.at_start);
+}
+
+void RouteTable::SetShards(std::uint32_t count) {
+  const std::scoped_lock lock(mutex_);
+  MarkRouted(count);
+}
+
+void RouteTable::MarkRouted(std::uint32_t count) {
+  if (count <= routed_) return;
+  while (routed_ < count) UpdateCatchAll(routed_++);
+  if (map_.capacity > map_.shards) index_.SetRoutedShards(static_cast<std::uint16_t>(count));
 }
 
 void RouteTable::BeginIncarnation(std::uint64_t incarnation) {
@@ -147,7 +159,7 @@ bool RouteTable::IsNewestLeader(NodeNumber node, std::uint32_t shard) const {
 
 routing::Destination RouteTable::GetRemoteLeader(std::uint32_t shard, std::uint8_t id_level) const {
   return session::TagAsTemplate(session::DestinationOf(shard, session::SectionName::kElsewhere),
-                                id_level, shards());
+                                id_level, map_.shards);
 }
 
 void RouteTable::ForEachDestination(std::uint32_t shard,
@@ -163,6 +175,7 @@ void RouteTable::MarkComplete(std::uint32_t shard) {
   ForEachDestination(shard, &OldRoutes::StartSweep);
   is_sweeping_ = true;
   UpdateCatchAll(shard);
+  MarkRouted(shard + 1);
 }
 
 void RouteTable::MarkIncomplete(std::uint32_t shard) {
@@ -173,7 +186,7 @@ void RouteTable::MarkIncomplete(std::uint32_t shard) {
 }
 
 void RouteTable::UpdateCatchAll(std::uint32_t shard) {
-  const bool on = !shards_[shard].is_complete && !shards_[shard].is_kept;
+  const bool on = shard < routed_ && !shards_[shard].is_complete && !shards_[shard].is_kept;
   if (std::exchange(shards_[shard].has_catch_all, on) == on) return;
   catch_all_count_ = on ? catch_all_count_ + 1 : catch_all_count_ - 1;
   if (!on) shards_[shard].known_since = index_.AdvanceStamp();

@@ -12,6 +12,9 @@
 // A filter's route may be replaced by its template, or the reverse. A match does not read the two
 // at once, but is repeated if the index's stamp has changed. So the stamp advances in between.
 //
+// A new shard is *routed* once the index has its routes or its catch-all. Until then the routes of
+// its parent, which has no leader meanwhile, stand for it (split/README.md).
+//
 // Thread-safe. The first shard thread applies what peers advertise, and each shard's own thread
 // reports its leadership.
 #pragma once
@@ -29,6 +32,7 @@
 
 #include "broker/routing/index.h"
 #include "broker/store/protocol/live_nodes.h"
+#include "broker/store/protocol/shard_map.h"
 #include "broker/store/routes/old_routes.h"
 #include "broker/store/routes/peer_records.h"
 
@@ -36,14 +40,17 @@ namespace tern::replica {
 
 class RouteTable {
  public:
-  RouteTable(routing::Index& index, std::uint32_t shards, std::size_t slice_items);
+  RouteTable(routing::Index& index, const ShardMap& map, std::size_t slice_items);
 
   // A new incarnation of this node: no SUBACK has waited for it.
   void BeginIncarnation(std::uint64_t incarnation);
   // From now on every SUBACK waits for this node.
   void MarkSelfUp();
 
-  [[nodiscard]] std::uint32_t shards() const { return static_cast<std::uint32_t>(shards_.size()); }
+  // So many shards serve. Their parents may now withdraw the routes of the new ones.
+  void SetShards(std::uint32_t count);
+
+  [[nodiscard]] const ShardMap& map() const { return map_; }
   void RemovePeer(NodeNumber node);
   [[nodiscard]] bool has_catch_all() const { return catch_all_count_ != 0; }
   // Whether a match with this stamp preceded the removal of the shard's catch-all.
@@ -95,16 +102,19 @@ class RouteTable {
   void MarkComplete(std::uint32_t shard);
   void MarkIncomplete(std::uint32_t shard);
   void UpdateCatchAll(std::uint32_t shard);
+  void MarkRouted(std::uint32_t count);
   void ApplyRoute(routing::Destination destination, const Route& route);
   // Adds a route that the next sweep removes unless the newest leader advertises it too.
   void AddUnmarkedRoute(std::uint32_t shard, const Route& route);
 
   routing::Index& index_;
+  const ShardMap map_;
   mutable std::mutex mutex_;
   std::atomic<bool> is_sweeping_ = false;
   std::uint64_t incarnation_ = 0;
   OldRoutes old_routes_;
   std::vector<ShardState> shards_;
+  std::uint32_t routed_ = 0;
   std::map<NodeNumber, Peer> peers_;
   std::atomic<std::size_t> catch_all_count_ = 0;
   bool is_up_ = false;

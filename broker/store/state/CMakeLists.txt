@@ -19,6 +19,7 @@ tern_library(tern_shard
     shard.cc
     shard_hash.cc
     shard_rows.cc
+    shard_split.cc
     stream_entries.cc
     stream_log.cc
     stream_rows.cc

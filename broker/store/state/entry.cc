@@ -10,6 +10,7 @@
 #include "broker/store/state/floor_fields.h"
 #include "broker/store/state/message_fields.h"
 #include "broker/store/state/presence_event.h"
+#include "broker/store/state/shard_split.h"
 #include "broker/store/state/shard_time.h"
 #include "storage/base/fields.h"
 
@@ -548,6 +549,18 @@ void Read(FieldReader& in, ClockEntry& clock) {
   in.Demand(clock.wall_ms <= kWallTimeMsMax && clock.downtime_ms <= kDowntimeMsMax);
 }
 
+void Write(FieldWriter& out, const SplitEntry& split) {
+  out.Put(split.bootstrap_shards, split.child, split.term, split.forgets);
+}
+
+void Read(FieldReader& in, SplitEntry& split) {
+  split.bootstrap_shards = in.Get<std::uint32_t>();
+  split.child = in.Get<std::uint32_t>();
+  split.term = in.Get<std::uint64_t>();
+  split.forgets = in.Get<std::uint32_t>();
+  in.Demand(ShardSplit::IsValid(split.bootstrap_shards, split.child));
+}
+
 // Flattened, so that the reader stays in registers. False if the entry is corrupted.
 template <typename OfKind, typename Tuple>
 [[gnu::flatten]] bool ReadKind(std::span<const std::uint8_t> bytes, std::uint8_t version,
@@ -630,6 +643,7 @@ template void EncodeFields(std::uint64_t, const UpgradeStreamsEntry&, FieldWrite
 template void EncodeFields(std::uint64_t, const RemoveRecordsEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const RewindSinkEntry&, FieldWriter&);
 template void EncodeFields(std::uint64_t, const NoteSinkEntry&, FieldWriter&);
+template void EncodeFields(std::uint64_t, const SplitEntry&, FieldWriter&);
 
 Status EntryDecoder::Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms,
                             Fields& fields) {

@@ -224,6 +224,16 @@ struct ClockEntry {
   std::uint64_t downtime_ms = 0;  // in total
 };
 
+// A step of the shard's split (split/README.md). Without `forgets` it freezes the state, from which
+// each replica then copies the child's. Otherwise it removes the child's sessions from among so
+// many, and the next one goes on from there.
+struct SplitEntry {
+  std::uint32_t bootstrap_shards = 0;
+  std::uint32_t child = 0;
+  std::uint64_t term = 0;  // in Raft, of the leader that proposes it
+  std::uint32_t forgets = 0;
+};
+
 // In the order of their kinds, from 1.
 using EntryFields =
     std::variant<OpenEntry, CloseEntry, SubscribeEntry, UnsubscribeEntry, EnqueueEntry,
@@ -232,7 +242,7 @@ using EntryFields =
                  LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry, SealEntry, ClockEntry,
                  AppendEntry, TrimStreamEntry, DropStreamEntry, StartQueueEntry, SettleEntry,
                  PositionsEntry, AdvanceSinkEntry, UpgradeStreamsEntry, RemoveRecordsEntry,
-                 RewindSinkEntry, NoteSinkEntry>;
+                 RewindSinkEntry, NoteSinkEntry, SplitEntry>;
 
 struct ShardEntry {
   std::uint64_t time_ms = 0;
@@ -253,17 +263,16 @@ void EncodeFields(std::uint64_t time_ms, const Fields& fields, FieldWriter& out)
 class EntryDecoder {
  public:
   // The fields of the entry decoded last, good until the next one.
-  using Fields =
-      std::variant<const OpenEntry*, const CloseEntry*, const SubscribeEntry*,
-                   const UnsubscribeEntry*, const EnqueueEntry*, const AcknowledgeEntry*,
-                   const TakeQos2Entry*, const ReleaseQos2Entry*, const RetainEntry*,
-                   const PassTimeEntry*, const TrimOutboxEntry*, const ReplayEntry*,
-                   const LoseConnectionsEntry*, const CompareEntry*, const PickEntry*,
-                   const LimitsEntry*, const ChunkEntry*, const UnpinEntry*, const DeferEntry*,
-                   const SealEntry*, const ClockEntry*, const AppendEntry*, const TrimStreamEntry*,
-                   const DropStreamEntry*, const StartQueueEntry*, const SettleEntry*,
-                   const PositionsEntry*, const AdvanceSinkEntry*, const UpgradeStreamsEntry*,
-                   const RemoveRecordsEntry*, const RewindSinkEntry*, const NoteSinkEntry*>;
+  using Fields = std::variant<
+      const OpenEntry*, const CloseEntry*, const SubscribeEntry*, const UnsubscribeEntry*,
+      const EnqueueEntry*, const AcknowledgeEntry*, const TakeQos2Entry*, const ReleaseQos2Entry*,
+      const RetainEntry*, const PassTimeEntry*, const TrimOutboxEntry*, const ReplayEntry*,
+      const LoseConnectionsEntry*, const CompareEntry*, const PickEntry*, const LimitsEntry*,
+      const ChunkEntry*, const UnpinEntry*, const DeferEntry*, const SealEntry*, const ClockEntry*,
+      const AppendEntry*, const TrimStreamEntry*, const DropStreamEntry*, const StartQueueEntry*,
+      const SettleEntry*, const PositionsEntry*, const AdvanceSinkEntry*,
+      const UpgradeStreamsEntry*, const RemoveRecordsEntry*, const RewindSinkEntry*,
+      const NoteSinkEntry*, const SplitEntry*>;
 
   // As DecodeEntry().
   Status Decode(std::span<const std::uint8_t> bytes, std::uint64_t& time_ms, Fields& fields);
@@ -275,7 +284,7 @@ class EntryDecoder {
              LimitsEntry, ChunkEntry, UnpinEntry, DeferEntry, SealEntry, ClockEntry, AppendEntry,
              TrimStreamEntry, DropStreamEntry, StartQueueEntry, SettleEntry, PositionsEntry,
              AdvanceSinkEntry, UpgradeStreamsEntry, RemoveRecordsEntry, RewindSinkEntry,
-             NoteSinkEntry>
+             NoteSinkEntry, SplitEntry>
       kinds_;
 };
 

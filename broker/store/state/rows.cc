@@ -31,6 +31,7 @@ constexpr std::uint8_t kDeferredVersion = 4;
 constexpr std::uint8_t kSealedVersion = 5;
 // Of a shard's clock. Older programs read the row as a shard's numbers, and refuse it as too new.
 constexpr std::uint8_t kClockRowVersion = 6;
+constexpr std::uint8_t kSplitRowVersion = 7;
 // Of an index block, a retained value and an item of the outbox that refer to a body.
 constexpr std::uint8_t kBodyRowVersion = 2;
 constexpr std::uint8_t kOutboxBodyVersion = 3;
@@ -227,6 +228,29 @@ Status DecodeRow(std::string_view value, LoggedClock& clock) {
               clock.downtime_ms <= kDowntimeMsMax);
   };
   return DecodeVersions("a shard's clock", value, kClockRowVersion, read);
+}
+
+std::string_view EncodeRow(FieldWriter& out, const ShardSplit& split) {
+  out.Clear();
+  out.Put(kSplitRowVersion, split.bootstrap_shards, split.child, split.term,
+          static_cast<std::uint8_t>(split.stage));
+  out.PutText(split.last_seen);
+  return out.text();
+}
+
+Status DecodeRow(std::string_view value, ShardSplit& split) {
+  using Stage = ShardSplit::Stage;
+  const auto read = [&](std::uint8_t version, FieldReader& in) {
+    split.bootstrap_shards = in.Get<std::uint32_t>();
+    split.child = in.Get<std::uint32_t>();
+    split.term = in.Get<std::uint64_t>();
+    split.stage = static_cast<Stage>(in.Get<std::uint8_t>());
+    split.last_seen = in.GetText();
+    in.Demand(version == kSplitRowVersion && split.stage >= Stage::kFrozen &&
+              split.stage <= Stage::kDone &&
+              ShardSplit::IsValid(split.bootstrap_shards, split.child));
+  };
+  return DecodeVersions("a shard's split", value, kSplitRowVersion, read);
 }
 
 Status DecodeOrderRow(const char* what, std::string_view value,

@@ -22,6 +22,7 @@
 #include "broker/store/state/retained_values.h"
 #include "broker/store/state/session_records.h"
 #include "broker/store/state/shard_outbox.h"
+#include "broker/store/state/shard_split.h"
 #include "storage/base/fields.h"
 #include "storage/base/status.h"
 
@@ -62,6 +63,7 @@ inline constexpr std::string_view kClockRowKey = "c";
 
 std::string_view EncodeRow(FieldWriter& out, const ShardCounts& counts);
 std::string_view EncodeRow(FieldWriter& out, const LoggedClock& clock);
+std::string_view EncodeRow(FieldWriter& out, const ShardSplit& split);
 std::string_view EncodeRow(FieldWriter& out, const SessionRecord& record);
 std::string_view EncodeRow(FieldWriter& out, const session::SubscriptionOptions& options);
 std::string_view EncodeRow(FieldWriter& out, const QueueHead& head);
@@ -79,6 +81,7 @@ std::string_view EncodeRow(FieldWriter& out, const ChunkRow& chunk);
 
 Status DecodeRow(std::string_view value, ShardCounts& counts);
 Status DecodeRow(std::string_view value, LoggedClock& clock);
+Status DecodeRow(std::string_view value, ShardSplit& split);
 // All but the client identifier and what has rows of its own.
 Status DecodeRow(std::string_view value, SessionRecord& record);
 Status DecodeRow(std::string_view value, session::SubscriptionOptions& options);

@@ -304,7 +304,21 @@ void SessionRecords::CountSession(SessionRecord& record) {
   young_.tenants.AddText(record.client_id, tenancy::WeighText(record.client_id.size()));
 }
 
+void SessionRecords::Forget(SessionRecord& record) {
+  ClearDeadline(record);
+  connected_.erase({record.incarnation, record.id});
+  record.connection = {};
+  TakeWill(record);
+  if (record.durable) ClearSession(record);
+  EraseIfIdle(record);
+}
+
 void SessionRecords::EndSession(SessionRecord& record) {
+  handlers_.ended(record);
+  ClearSession(record);
+}
+
+void SessionRecords::ClearSession(SessionRecord& record) {
   using table::Table;
   young_.tenants.AddText(record.client_id, -tenancy::WeighText(record.client_id.size()));
   for (const auto& [text, subscription] : record.subscriptions) {
@@ -324,7 +338,6 @@ void SessionRecords::EndSession(SessionRecord& record) {
   young_.tenants.RemoveSession(record.queue.tenant(), record.subscriptions.size());
   Touch(record, Part::kRow);
   record.changed = static_cast<std::uint8_t>(Part::kRow);  // the rest is gone
-  handlers_.ended(record);
   record.durable = false;
   record.expires_at_ms = kNeverMs;
   record.user_name.clear();

@@ -143,6 +143,9 @@ class SessionRecords {
   // Deals with up to `at_most` records whose time has come; returns with how many.
   std::uint32_t PassTime(std::uint64_t now_ms, std::uint32_t at_most);
 
+  // The record has moved to another shard, so it goes without a will, an event or a handler.
+  void Forget(SessionRecord& record);
+
   // Null when there is no such record, or it is no session.
   [[nodiscard]] SessionRecord* FindSession(SessionId id) const;
   [[nodiscard]] const SessionRecord* FindClient(std::string_view client_id) const;
@@ -188,6 +191,7 @@ class SessionRecords {
                           std::uint64_t wall_time_ms);
   void CountSession(SessionRecord& record);
   void EndSession(SessionRecord& record);
+  void ClearSession(SessionRecord& record);
   void PublishWill(SessionRecord& record);
   std::unique_ptr<KeptWill> TakeWill(SessionRecord& record);
   void Number(SessionRecord& record);

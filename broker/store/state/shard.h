@@ -191,6 +191,8 @@ class Shard {
   [[nodiscard]] const std::optional<SessionLimits>& logged_limits() const { return logged_limits_; }
   // Of the last SealEntry; 0: there was none.
   [[nodiscard]] std::uint32_t sealed_attempt() const { return sealed_attempt_; }
+  // Empty if the shard has never split.
+  [[nodiscard]] const std::optional<ShardSplit>& split() const { return split_; }
   // Equal for equal states with the same messages in memory. Walks over everything.
   [[nodiscard]] std::uint64_t Hash() const;
 
@@ -227,6 +229,8 @@ class Shard {
   void Do(const RewindSinkEntry& entry) { streams_.Apply(entry); }
   void Do(const NoteSinkEntry& entry) { streams_.Apply(entry); }
   void Do(const PositionsEntry& positions);
+  void Do(const SplitEntry& entry);
+  void ForgetSession(SessionRecord& record);
 
   // What is no session and no retained message; of the outbox so many items.
   void AddRest(StateHash& hash, std::size_t outbox_items) const;
@@ -265,6 +269,7 @@ class Shard {
   std::map<SourceId, Taken> taken_;
   std::uint64_t now_ms_ = 0;
   std::optional<LoggedClock> clock_;
+  std::optional<ShardSplit> split_;
   EntryDecoder decoder_;
   // While an entry is being applied:
   Applied* applied_ = nullptr;

@@ -60,6 +60,10 @@ void Shard::AddRest(StateHash& hash, std::size_t outbox_items) const {
     hash.Add(clock_->wall_ms);
     hash.Add(clock_->downtime_ms);
   }
+  if (split_) {
+    hash.Add(split_->child);
+    hash.Add(static_cast<std::uint8_t>(split_->stage));
+  }
   if (!logged_limits_) return;
   hash.Add(logged_limits_->queue.messages);
   hash.Add(logged_limits_->queue.bytes);

@@ -21,6 +21,7 @@ void Shard::Checkpoint(table::Batch& batch) {
   streams_.WriteCheckpoint(batch);
   young_.bodies.WriteCheckpoint(batch, out);
   if (clock_) batch.Put(Table::kShard, kClockRowKey, EncodeRow(out, *clock_));
+  if (split_) batch.Put(Table::kShard, ShardSplit::kRowKey, EncodeRow(out, *split_));
   batch.Put(Table::kShard, {},
             EncodeRow(out, ShardCounts{now_ms_, sessions_.last_id(), outbox_.last_number(), taken_,
                                        logged_limits_, sealed_attempt_}));
@@ -43,6 +44,7 @@ Status Shard::Load(const table::Engine& engine, table::ShardId shard, bool with_
         if (key == RetainedSequence::kRowKey) return retained_sequence_.LoadRow(value);
         if (key.starts_with(LoggedFloors::kKeyPrefix)) return floors_.LoadRow(key, value);
         if (key == kClockRowKey) return DecodeRow(value, clock_.emplace());
+        if (key == ShardSplit::kRowKey) return DecodeRow(value, split_.emplace());
         return DecodeRow(value, counts);
       });
   if (status.ok()) status = young_.bodies.Load(engine, shard);

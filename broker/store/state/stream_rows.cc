@@ -118,6 +118,11 @@ void StreamState::FinishCheckpoint(bool durable) {
   }
 }
 
+std::optional<SessionId> StreamState::FindReaderOfRow(std::string_view key) {
+  if (!key.starts_with(kReaderRow)) return std::nullopt;
+  return SessionId(table::BigAt(key, 1).value_or(0));
+}
+
 Status StreamState::Load(const table::Engine& engine, table::ShardId shard) {
   return engine.Scan(shard, table::Table::kStreamHeads,
                      std::bind_front(&StreamState::LoadRow, this));

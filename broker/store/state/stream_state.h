@@ -102,6 +102,8 @@ class StreamState {
   void WriteCheckpoint(table::Batch& batch);
   void FinishCheckpoint(bool durable);
   Status Load(const table::Engine& engine, table::ShardId shard);
+  // The session whose position a row of Table::kStreamHeads holds, if it is such a row.
+  [[nodiscard]] static std::optional<SessionId> FindReaderOfRow(std::string_view key);
   // Adds nothing if there are no streams, as in the formats that have none.
   void AddTo(StateHash& hash) const;
 

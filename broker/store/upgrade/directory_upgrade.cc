@@ -30,7 +30,7 @@ std::uint32_t GetLayoutAttempt(const directory::Directory& directory) {
 }
 
 bool HasFinalLayout(const directory::Directory& directory) {
-  return directory.placement().shards().size() == 1 ||
+  return directory.placement().bootstrap_shards() == 1 ||
          GetLayoutSetting(directory).starts_with(kPerShardPrefix);
 }
 

@@ -28,8 +28,14 @@ TenantNames FullTenants::List() const {
 }
 
 Ledger::Ledger(std::uint32_t shards, std::uint32_t loops) : uncounted_(loops) {
-  for (std::uint32_t shard = 0; shard < shards; ++shard)
-    context_.full_coverage += WeighShard(shard);
+  SetShards(shards);
+}
+
+void Ledger::SetShards(std::uint32_t shards) {
+  std::uint64_t coverage = 0;
+  for (std::uint32_t shard = 0; shard < shards; ++shard) coverage += WeighShard(shard);
+  const std::lock_guard lock(mutex_);
+  context_.full_coverage = std::max(context_.full_coverage, coverage);
 }
 
 void Ledger::SetTenants(std::uint64_t revision, std::span<const Tenant* const> tenants) {

@@ -69,6 +69,8 @@ class Ledger {
   };
 
   explicit Ledger(std::uint32_t shards, std::uint32_t loops = 1);
+  // A shard has split. The number never falls.
+  void SetShards(std::uint32_t shards);
 
   // Before other threads run. `wake` is called for a shard loop that has new work.
   void SetWake(std::function<void(std::uint32_t loop)> wake) { wake_ = std::move(wake); }

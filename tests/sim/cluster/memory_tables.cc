@@ -207,6 +207,16 @@ Status Export::Next(std::size_t bytes, std::vector<std::uint8_t>& chunk, bool& d
   return {};
 }
 
+Status Export::Scan(Table table, const Engine::Visit& visit) {
+  const Rows& rows = parts_->left;
+  const auto end = rows.lower_bound(EndOf(table, {}));
+  for (auto row = rows.lower_bound(KeyOf(table, {})); row != end; ++row) {
+    Status status = visit(std::string_view(row->first).substr(1), row->second);
+    if (!status.ok()) return status;
+  }
+  return {};
+}
+
 Status Engine::NewImport(ShardId shard, std::unique_ptr<Import>& import) {
   import.reset(new Import(std::make_unique<Import::Parts>(Import::Parts{parts_->shards, shard})));
   return {};

@@ -137,7 +137,8 @@ class ProxiedStore::Router final : public RequestSink {
 
  private:
   std::uint32_t Route(request::Claim& r) {
-    return homes_[r.claim->connection] = owner_.map_.ShardOfClient(r.claim->client_id);
+    return homes_[r.claim->connection] =
+               owner_.map_.ShardOfClient(r.claim->client_id, owner_.map_.shards);
   }
   std::uint32_t Route(request::End& r) { return homes_[r.end.connection]; }
   std::uint32_t Route(request::ReceiveQos2& r) { return homes_[r.origin.connection]; }
@@ -218,7 +219,7 @@ int ProxiedStore::Lead() {
   replicas_.clear();
   knows_routes_ = false;
   node_.reset();
-  shared_.emplace(map_.shards);
+  shared_.emplace(map_);
   node_.reset(new NodeContext{*shared_, environment_.index, settings, outbox_,
                               environment_.counters, map_, LeaderOptions(),
                               LiveNodes(kLeaderNode, /*is_standalone=*/false)});

@@ -25,6 +25,12 @@ class TestMembership final : public Membership {
   void Attach(Store& store, ShardHosting& hosting) override { standalone_.Attach(store, hosting); }
   void Poll() override { standalone_.Poll(); }
   bool MayLead(std::uint32_t /*shard*/) override { return may_lead; }
+  void ReportSplit(std::uint32_t child, bool finishes) override {
+    standalone_.ReportSplit(child, finishes);
+  }
+  raft::Membership GetFirstMembers(std::uint32_t child) const override {
+    return standalone_.GetFirstMembers(child);
+  }
   bool HasLease() const override { return has_lease; }
   void ReportHash(std::uint32_t shard, raft::LogIndex /*index*/, std::uint64_t /*hash*/,
                   const std::string& part) override {

@@ -83,7 +83,7 @@ class ShardLeaderTest : public testing::Test {
   routing::Index index_{epochs_};
   session::Outbox outbox_;
   session::Counters counters_;
-  SharedByLeaders shared_{1};
+  SharedByLeaders shared_{ShardMap{1}};
   NodeContext node_{
       shared_,   index_, settings_, outbox_,
       counters_, {},     {},        LiveNodes(NodeNumber(0), /*is_standalone=*/false)};

@@ -59,7 +59,7 @@ class RouteTableTest : public testing::Test {
 
   routing::EpochDomain epochs_;
   routing::Index index_{epochs_};
-  RouteTable table_{index_, 1, /*slice_items=*/5};
+  RouteTable table_{index_, {1}, /*slice_items=*/5};
 };
 
 TEST_F(RouteTableTest, KeepsTheOldRoutesUntilTheNewOnesAreComplete_G3) {

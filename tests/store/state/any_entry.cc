@@ -241,6 +241,10 @@ ShardEntry AnyEntry::Make(std::uint8_t kind) {
     case 32:
       entry.fields = NoteSinkEntry{{random_(), 1}, random_(), {2, random_(), random_()}};
       break;
+    case 33:
+      entry.fields = SplitEntry{4, static_cast<std::uint32_t>(4 + Below(60)), random_(),
+                                static_cast<std::uint32_t>(Below(3))};
+      break;
     default: {
       PickEntry pick;
       pick.number = random_();

@@ -94,13 +94,19 @@ function renderReplica (shard, node, silent) {
   return [muted(replica.votes ? 'follower' : 'learner'), replica.behind > 0 && muted(`, ${formatCount(replica.behind)} behind`)]
 }
 
-function renderShards (shards, overview) {
+function shardBadge (shard) {
+  if (shard.split === 'splitting') return [' ', badge('warn', 'splitting')]
+  return !shard.leader && [' ', badge('bad', 'no leader')]
+}
+
+function renderShards ({ shards, target_shards: target }, overview) {
   const nodes = [...new Set(shards.flatMap((shard) => shard.copies.map((replica) => replica.node)))].sort()
   const silent = new Set(overview?.nodes.filter(({ state }) => ['down', 'unreachable'].includes(state)).map(({ node }) => node))
+  const progress = target > shards.length && h('p', {}, `Splitting: ${shards.length} of ${target} shards.`)
   const count = (title, field) =>
     ({ title, numeric: true, cell: (shard) => formatCount(shard.leader ? shard[field] : undefined) })
-  return h('div', { class: 'shards' }, table([
-    { title: 'Shard', cell: (shard) => [shard.shard, !shard.leader && [' ', badge('bad', 'no leader')]] },
+  return h('div', { class: 'shards' }, progress, table([
+    { title: 'Shard', cell: (shard) => [shard.shard, shardBadge(shard)] },
     ...nodes.map((node) => ({ title: node, cell: (shard) => renderReplica(shard, node, silent) })),
     count('Sessions', 'sessions'),
     count('Queued', 'queued'),
@@ -152,7 +158,7 @@ export function showNodes (context) {
     signal,
     intervalMs: 3000,
     load: (attempt) => get('/cluster/shards', {}, attempt),
-    render: (page) => renderShards(page.shards, latest)
+    render: (page) => renderShards(page, latest)
   })
   const rebalance = livePanel({
     signal,

@@ -1,0 +1,68 @@
+#include "broker/admin/handlers/split_check.h"
+
+#include <algorithm>
+
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_join.h>
+#include "cluster/directory/types.h"
+
+namespace tern::admin {
+namespace {
+
+namespace v1 = ternmq::admin::v1;
+
+std::string CheckRoom(const v1::SplitNode& node, std::string_view resource, std::uint64_t needed,
+                      std::uint64_t spare, std::string_view remedy) {
+  constexpr std::uint64_t kMiB = std::uint64_t{1} << 20U;
+  if (spare != 0 && needed <= spare) return {};
+  return absl::StrCat("node ", node.node(), " needs ", needed / kMiB + 1, " MiB of ",
+                      std::string(resource), " for the split, and has ", spare / kMiB,
+                      " MiB to spare; ", std::string(remedy));
+}
+
+std::string CheckSettings(const v1::SplitShardsResponse& plan) {
+  const auto is_ready = [&plan](const v1::SplitNode& node) {
+    return node.configured_shards() == plan.target_shards();
+  };
+  if (std::all_of(plan.nodes().begin(), plan.nodes().end(), is_ready)) return {};
+  const std::string settings =
+      absl::StrJoin(plan.nodes(), ", ", [](std::string* out, const v1::SplitNode& node) {
+        absl::StrAppend(out, node.configured_shards(), " on ", node.node());
+      });
+  return absl::StrCat("a split doubles the cluster's ", plan.shards(),
+                      " shards, but cluster.shards is ", settings, "; set it to ",
+                      plan.target_shards(), " on every node, and restart them one by one");
+}
+
+}  // namespace
+
+std::string CheckSplit(const v1::SplitShardsRequest& request, v1::SplitShardsResponse& plan) {
+  for (const v1::SplitNode& node : plan.nodes()) {
+    if (node.target_shards() > node.shards()) {
+      return absl::StrCat("a split is in progress, with ", node.shards(), " of ",
+                          node.target_shards(), " shards; see ternctl cluster shards");
+    }
+    plan.set_shards(std::max(plan.shards(), node.shards()));
+  }
+  plan.set_target_shards(2 * plan.shards());
+  if (request.has_shards() && request.shards() != plan.shards())
+    return absl::StrCat("the cluster has ", plan.shards(), " shards, not ", request.shards());
+  if (plan.target_shards() > directory::kShardsMax) {
+    return absl::StrCat("a cluster has at most ", directory::kShardsMax, " shards, so its ",
+                        plan.shards(), " cannot be doubled");
+  }
+  std::string obstacle = CheckSettings(plan);
+  for (const v1::SplitNode& node : plan.nodes()) {
+    if (obstacle.empty()) {
+      obstacle = CheckRoom(node, "memory", node.memory_needed_bytes(), node.memory_spare_bytes(),
+                           "raise node.memory");
+    }
+    if (obstacle.empty()) {
+      obstacle = CheckRoom(node, "disk space", node.disk_needed_bytes(), node.disk_spare_bytes(),
+                           "free some, or enlarge the disk");
+    }
+  }
+  return obstacle;
+}
+
+}  // namespace tern::admin
