@@ -3,7 +3,7 @@ add_library(cluster_sim_lib STATIC scenario_placement.cc actor.cc bridge_checker
   node.cc nodes.cc presence_watcher.cc remote_broker.cc run.cc scenario.cc scenario_bridges.cc scenario_presence.cc
   scenario_loops.cc scenario_ordering.cc
   scenario_upgrade.cc rewritten_log.cc scenario_limits.cc scenario_lives.cc scenario_messages.cc scenario_owners.cc scenario_stalls.cc scenario_states.cc scene.cc unrepaired.cc
-  scenario_retained.cc scenario_routes.cc scenario_slow_disks.cc)
+  scenario_retained.cc scenario_routes.cc scenario_slow_disks.cc scenario_splits.cc)
 target_sources(cluster_sim_lib PRIVATE stream_checker.cc stream_consumer.cc stream_faults.cc stream_plan.cc
   retention_checker.cc retention_run.cc stream_auditor.cc
   canary.cc lasting_faults.cc liveness_checker.cc retained_watch_link.cc tenant_checker.cc tenant_rig.cc wide_plan.cc work_count.cc)

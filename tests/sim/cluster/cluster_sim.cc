@@ -18,6 +18,7 @@
 //   --tenants: the same clients in two tenants and globally; not with --streams or --upgrading
 //   --templates: any of these with devices whose filters become route templates
 //   --few-shards: at most 4 shards, which makes a wide run faster
+//   --splits: an operator doubles the shards once or twice
 //   --upgrading: in mid-run all nodes are killed, and convert the data of an older release
 //   --rolling: one node after the other restarts with the newest format
 //   --workers: 1 to 4 shard loops, which runs pause separately; --threads: in runs, on real threads
@@ -56,6 +57,7 @@ bool has_retention = false;
 bool has_tenants = false;
 bool has_few_shards = false;
 bool is_rolling = false;
+bool has_splits = false;
 bool skips_unreached = false;
 
 Plan PlanOf(std::uint64_t seed, Fault fault) {
@@ -63,6 +65,7 @@ Plan PlanOf(std::uint64_t seed, Fault fault) {
   Plan plan = needs_bridge ? Plan::DrawBridged(seed) : draw(seed);
   if (wide) plan = Widen(plan);
   if (has_few_shards) plan = LimitShards(plan);
+  if (has_splits) plan = AddSplits(plan);
   if (has_templates) plan.cast |= tern::sim::mqtt::kCastOfDevices;
   if (is_rolling) plan = AddRollingUpgrade(plan);
   plan.fault = fault;
@@ -155,6 +158,8 @@ int Main(int argc, char** argv) {
       has_tenants = true;
     } else if (word == "--rolling") {
       is_rolling = true;
+    } else if (word == "--splits") {
+      has_splits = true;
     } else if (word == "--few-shards") {
       has_few_shards = true;
     } else if (word == "--skip-unreached") {

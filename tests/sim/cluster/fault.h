@@ -100,15 +100,17 @@ enum class Fault : std::uint8_t {
   kNoShardBarrier,     // a shard's SUBACK does not wait for the first loop
   kHungLoopUnnoticed,  // the running loops vouch for one that hangs
   // Lasting faults.
-  kDownUnreported,  // a node that is cut off from the directory's leader never hears that it is
-                    // down
-  kNoServingSet,    // nodes do not exchange the states of their links
+  kDownUnreported,      // a node that is cut off from the directory's leader never hears that it is
+                        // down
+  kNoServingSet,        // nodes do not exchange the states of their links
+  kSplitWithoutCopies,  // a match by the routes from before a split goes only to the parent
+  kSplitLosesQueues,    // the first new shard has its sessions, but not their messages
 };
 // Only scenarios and lasting faults show those from here on: in other runs, every node comes back.
 inline constexpr Fault kFirstPlacementFault = Fault::kNoRepair;
 // Random runs without a bridge cannot show the faults from here on.
 inline constexpr Fault kFirstBridgeFault = Fault::kBridgePlainClaim;
-inline constexpr std::array<std::string_view, 74> kFaultNames = {
+inline constexpr std::array<std::string_view, 76> kFaultNames = {
     "none",
     "no-lease",
     "clock-read-before",
@@ -183,6 +185,8 @@ inline constexpr std::array<std::string_view, 74> kFaultNames = {
     "hung-loop-unnoticed",
     "down-unreported",
     "no-serving-set",
+    "split-without-copies",
+    "split-loses-queues",
 };
 
 [[nodiscard]] constexpr bool IsTenantFault(Fault fault) {

@@ -64,7 +64,7 @@ void LivenessChecker::LogChanges() {
     std::string state = std::string(IsReady(place) ? "ready" : "unready") +
                         " serving:" + list(links.serving_set.value_or(0)) +
                         " bad:" + list(links.bad_links) + " hung:" + list(links.hung_disks);
-    for (std::uint64_t group = 0; group <= shards_; ++group) {
+    for (std::uint64_t group = 0; group <= At(place)->store().map().capacity; ++group) {
       const raft::Status status = At(place)->GetGroup(raft::GroupId(group)).core().GetStatus();
       state.append(" ")
           .append(raft::Describe(status), 0, 1)

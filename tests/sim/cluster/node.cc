@@ -196,9 +196,10 @@ Node::Node(peer::SimulatedNet& net, Disk& disk, const node::Membership& membersh
   const auto loop_count = static_cast<std::uint32_t>(
       options_.loops_max == 1 ? 1 : rng_.Between(options_.loops_min, options_.loops_max));
   store_ = std::make_unique<replica::ShardLoops>(
-      replica::ShardLoops::Environment{epochs_, index_, options_.settings, membership.record.shards,
-                                       loop_count, store, OnItsClock(), options_.pacing,
-                                       &environment},
+      replica::ShardLoops::Environment{
+          epochs_, index_, options_.settings, membership.record.shards, loop_count, store,
+          OnItsClock(), options_.pacing, &environment, life::kUnderstood,
+          replica::PlanShardCapacity(*data_, options_.configured_shards, /*is_standalone=*/false)},
       [this](net::Loop& loop, group::Transport* transport) { return MakeGroups(loop, transport); });
   stalled_until_.resize(loops());
   order_.resize(loops() + options_.reactors);
@@ -332,7 +333,7 @@ void Node::AddReactor(std::uint32_t number) {
 
 // What whoever asks why a cluster hangs wants to know first.
 void Node::LogLastState() const {
-  for (std::uint64_t number = 0; number <= store_->shards(); ++number) {
+  for (std::uint64_t number = 0; number <= store_->map().capacity; ++number) {
     const raft::Core& core = GetGroup(raft::GroupId(number)).core();
     log::Info("last state", {{"node", name_},
                              {"group", number},
@@ -503,6 +504,14 @@ void Node::TurnLoop(replica::ShardLoop& loop) {
     if (Lacks(Fault::kNoShardBarrier)) shard->leader().ConfirmRoutes(UINT64_MAX);
   }
   loop.loop().RunTurn(0);
+  if (const std::uint32_t child = store_->map().shards; Lacks(Fault::kSplitLosesQueues) &&
+                                                        loop.view().shards() > child &&
+                                                        loop.view().range().Contains(child)) {
+    for (const auto& [client_id, record] : loop.view().shard(child).sessions().all()) {
+      if (!record->connected() && !record->queue.messages().empty()) LoseQueueOf(record->client_id);
+    }
+  }
+  if (Lacks(Fault::kSplitWithoutCopies)) index_.SetRoutedShards(options_.configured_shards);
   if (Lacks(Fault::kHungLoopUnnoticed)) ReportForStalledLoops(*loop.cluster());
   if (Lacks(Fault::kQueuePushesBack) || Lacks(Fault::kUnreleasedPushBack)) PushBack("client");
   for (std::uint32_t shard = 0; Lacks(Fault::kNoCatchAll) && shard < store_->shards(); ++shard) {
@@ -522,6 +531,20 @@ UpgradeStep Node::GetUpgradeStep() const {
   if (lowest >= replica::GetRequiredSeal(directory)) return UpgradeStep::kComplete;
   if (highest >= replica::GetRequiredSeal(directory)) return UpgradeStep::kOneShardSealed;
   return highest != 0 ? UpgradeStep::kOneShardBegun : UpgradeStep::kDirectoryConverted;
+}
+
+SplitStep Node::GetSplitStep() const {
+  using Stage = replica::ShardSplit::Stage;
+  const std::uint32_t child = store_->map().shards;
+  const std::optional<replica::ShardSplit>& split = store_->first().view().shard(0).split();
+  const raft::Core& core = GetGroup(raft::GroupId(child + 1ULL)).core();
+  if (split && split->stage == Stage::kDone) return SplitStep::kDone;
+  if (split && split->stage == Stage::kForgetting) return SplitStep::kForgetting;
+  if (store_->shards() > child) return SplitStep::kServing;
+  if (core.GetStatus().leader != raft::kNoReplica) return SplitStep::kElected;
+  if (!core.IsEmpty()) return SplitStep::kSeeded;
+  if (split) return SplitStep::kFrozen;
+  return store_->target_shards() > child ? SplitStep::kPlaced : SplitStep::kNone;
 }
 
 group::HostedGroup& Node::GetGroup(raft::GroupId group) const {
@@ -561,7 +584,7 @@ net::LoopOptions Node::OnItsClock() const {
 
 void Node::ForgetOwnerOf(const std::string& client_id) {
   replica::ShardReplica& shard =
-      store_->OfClient(client_id).store().shard(replica::ShardOf(client_id, store_->shards()));
+      store_->OfClient(client_id).store().shard(store_->ShardOfClient(client_id));
   if (const net::ConnectionHandle owner = shard.leader().view().ConnectionOf(client_id)) {
     shard.leader().Step(replica::request::End{
         {.connection = owner, .publish_will = false, .expiry_s = {}, .sent_up_to = 0}});
@@ -580,7 +603,7 @@ void Node::LoseQueueOf(const std::string& client_id) {
   }
   raft::Entry entry;
   entry.data = SharedBytes::Copy(replica::EncodeEntry({0, lost}));
-  const raft::GroupId group(replica::ShardOf(client_id, store.shards()) + 1ULL);
+  const raft::GroupId group(store.ShardOfClient(client_id) + 1ULL);
   GetGroup(group).machine().Apply(entry, group::Tag(0));
 }
 

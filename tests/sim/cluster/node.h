@@ -60,6 +60,18 @@ struct Disk {
 };
 
 // How far a node's replicas are in the conversion of an older release's data.
+// Of the first split, as one node sees it.
+enum class SplitStep : std::uint8_t {
+  kNone,
+  kPlaced,
+  kFrozen,
+  kSeeded,
+  kElected,
+  kServing,
+  kForgetting,
+  kDone,
+};
+
 enum class UpgradeStep : std::uint8_t {
   kOld,
   kDirectoryConverted,
@@ -82,6 +94,7 @@ struct NodeOptions {
   std::uint64_t queue_memory = 0;
   std::size_t slice_items = replica::kSliceItems;
   std::uint32_t routes_before_template = replica::LeaderOptions().routes_before_template;
+  std::uint16_t configured_shards = 0;  // more than at bootstrap make room for splits
   replica::PacingOptions pacing;
   std::uint32_t loops_min = 1;  // shard loops; their number is drawn at each start
   std::uint32_t loops_max = 1;
@@ -139,6 +152,7 @@ class Node {
   [[nodiscard]] bool left() const { return left_; }
   [[nodiscard]] bool leads() const { return CountLedShards() != 0; }
   [[nodiscard]] std::uint64_t CountLedShards() const;
+  [[nodiscard]] SplitStep GetSplitStep() const;
   // The last log indexes of its replicas of all Raft groups, summed.
   [[nodiscard]] std::uint64_t CountEntries() const;
   [[nodiscard]] const directory::Placement& placement() const {

@@ -272,8 +272,9 @@ life::Admission Nodes::Ask(std::size_t place, std::size_t asked) {
   const Host& host = *hosts_[place];
   const Host& other = *hosts_[asked];
   if (asked == place || !other.node || other.still_until != 0) return {};
-  return other.node->Receive({host.self, options_.shards, life::kUnderstood,
-                              host.record ? cluster_ : directory::ClusterId()});
+  const auto shards = static_cast<std::uint16_t>(other.node->placement().GetTargetShards());
+  return other.node->Receive(
+      {host.self, shards, life::kUnderstood, host.record ? cluster_ : directory::ClusterId()});
 }
 
 // Like bootstrap::MembershipWatch. A node has an answer only when it is asked for the second time.

@@ -69,7 +69,7 @@ void RewritingGroups::Add(std::uint32_t shard, std::unique_ptr<group::Machine> m
                                                    observer_(shard, command, real->shard());
                                                  });
   }
-  const bool has_old = !old_.last_terms.empty();
+  const bool has_old = shard + 1 < old_.last_terms.size();
   if (!has_old && fault_ != Fault::kPicksUnlogged)
     return ShardGroups::Add(shard, std::move(machine));
   const auto rewrite = [this, shard, has_old, real](const raft::Entry& command, group::Tag tag) {

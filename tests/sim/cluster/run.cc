@@ -18,6 +18,10 @@ namespace {
 constexpr Micros kQuiet = 8 * kSecond;
 // Between two changes of who belongs to the cluster.
 constexpr Micros kChangeMax = 6 * kSecond;
+// How long a link that has flapped must work before it is used again (cluster.md, "Bad links").
+constexpr Micros kProbationMax = 30 * kSecond;
+// Without faults, for all splits of a run.
+constexpr Micros kSplitsMax = 90 * kSecond;
 
 Nodes::Options OptionsOf(const Plan& plan) {
   Nodes::Options options;
@@ -28,6 +32,7 @@ Nodes::Options OptionsOf(const Plan& plan) {
   options.frames_per_step = options.frames_per_step * size * (size - 1) / 6;
   options.each.replication_factor = plan.replication_factor;
   options.shards = plan.shards;
+  options.each.configured_shards = static_cast<std::uint16_t>(plan.shards << plan.doublings);
   options.sections = plan.sections;
   options.spreads_retained = plan.spreads_retained;
   options.step_max = plan.step_max;
@@ -104,14 +109,21 @@ class World final : public RetentionRun {
       while (IsUpgradeDue()) UpgradeNode();
       if (now_ >= next_trouble_) MakeTrouble();
       MaybeOperate();
+      MaybeOrderSplit();
       if (plan_.has_workers) PauseLoops();
       if (now_ >= next_change_) ChangeMembers();
       if (plan_.slow_disks && now_ >= next_slow_disk_) SlowDownDisks();
     }
     if (plan_.has_lasting_faults) CheckLiveness(plan_.pattern);
     Heal();
+    for (const Micros end = now_ + kSplitsMax; now_ < end && !HasSplitAll(); Step())
+      MaybeOrderSplit();
     SettleBridge();
     Drain(kQuiet);
+    if (HasLinkOnProbation()) {
+      for (const Micros end = now_ + kProbationMax; now_ < end && HasLinkOnProbation();) Step();
+      Drain(kQuiet);
+    }
     SettleRetention(kQuiet);
     SettlePresence();
     if (plan_.streams.revision != 0) DescribeStreams();
@@ -138,6 +150,7 @@ class World final : public RetentionRun {
         continue;
       verdicts.push_back({"G1", "replicas differ", NameOf(place) + " has found out"});
     }
+    if (!HasSplitAll()) verdicts.push_back({"G14", "split unfinished", "after the last fault"});
     if (plan_.streams.revision == 0) return verdicts;
     for (mqtt::Verdict& verdict : JudgeRetention()) verdicts.push_back(std::move(verdict));
     for (mqtt::Verdict& verdict :
@@ -198,6 +211,35 @@ class World final : public RetentionRun {
         statuses_.push_back(At(place)->DescribeStreams(shard));
       }
     }
+  }
+
+  // As `ternctl cluster split` does, until the plan's last doubling has begun.
+  void MaybeOrderSplit() {
+    // No older release has split a shard.
+    if (plan_.doublings == 0 || now_ < next_split_order_ || upgrade_at_ != UINT64_MAX) return;
+    next_split_order_ = now_ + chance_.Below(kSecond);
+    Node* const node = At(chance_.Below(count()));
+    if (node == nullptr) return;
+    const std::uint32_t shards = node->placement().GetTargetShards();
+    if (shards != 0 && shards < options().each.configured_shards)
+      node->store().first().cluster()->ReportSplit(shards, /*finishes=*/false);
+  }
+
+  [[nodiscard]] bool HasLinkOnProbation() const {
+    for (std::size_t place = 0; place < count(); ++place) {
+      if (At(place) != nullptr && At(place)->member().view().connectivity.bad_links.any())
+        return true;
+    }
+    return false;
+  }
+
+  [[nodiscard]] bool HasSplitAll() const {
+    for (std::size_t place = 0; place < count() && plan_.doublings != 0; ++place) {
+      if (IsOutside(place)) continue;
+      if (At(place) == nullptr || At(place)->store().shards() != options().each.configured_shards)
+        return false;
+    }
+    return true;
   }
 
   [[nodiscard]] bool IsUpgradeDue() const {
@@ -316,6 +358,7 @@ class World final : public RetentionRun {
   Micros upgrade_at_ = plan_.upgrade_at.value_or(UINT64_MAX);
   std::size_t upgraded_ = 0;  // nodes
   Micros next_trouble_ = 0;
+  Micros next_split_order_ = plan_.seed % 7 * plan_.length / 14;
   std::vector<Micros> next_loop_pause_ = std::vector<Micros>(count());  // by node
   Micros next_slow_disk_ = 2 * kSecond;
   Micros next_change_ = UINT64_MAX;  // of who belongs to the cluster
@@ -467,6 +510,11 @@ Plan AddUpgrade(Plan plan) {
   plan.shards = std::max<std::uint16_t>(plan.shards, 2);
   // The entries were first applied to sealed shards, whose rules are those of several sets.
   plan.sections = std::max<std::uint16_t>(plan.sections, 2);
+  return plan;
+}
+
+Plan AddSplits(Plan plan) {
+  plan.doublings = plan.shards <= 2 && plan.seed % 2 != 0 ? 2 : 1;
   return plan;
 }
 

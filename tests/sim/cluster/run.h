@@ -53,6 +53,7 @@ struct Plan {
   std::uint32_t later = 0;              // more that join, and leave as the others do
   std::uint32_t reactors = 1;
   std::uint16_t shards = 4;
+  std::uint16_t doublings = 0;  // of the shards, which an operator orders during the run
   std::uint16_t sections = 1;
   std::optional<Micros> upgrade_at;  // see Nodes::RestartWithOldData()
   bool is_rolling = false;           // see AddRollingUpgrade()
@@ -100,6 +101,8 @@ struct Plan {
 // The same run, mostly with one shard. It begins at the oldest format that is written, and amid its
 // faults one node after the other restarts with the newest.
 [[nodiscard]] Plan AddRollingUpgrade(Plan plan);
+// An operator doubles the shards, twice if they are few.
+[[nodiscard]] Plan AddSplits(Plan plan);
 
 // The same run, in whose first half all nodes are killed, and start with an older release's data.
 // No node joins, because that needs a checkpoint.

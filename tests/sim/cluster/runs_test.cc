@@ -77,6 +77,19 @@ TEST(ClusterSimulation, RunsWithRouteTemplatesKeepAllPromises) {
   }
 }
 
+TEST(ClusterSimulation, RunsWithSplitsKeepAllPromises) {
+  log::SetLevel(log::Level::kError);
+  for (std::uint64_t seed = 1; seed <= (kSanitized ? 3U : 40U); ++seed) {
+    Plan plan = Plan::DrawBrief(seed);
+    plan.cast |= mqtt::kCastOfDevices;
+    const auto verdicts = RunPlan(AddWorkers(AddSplits(plan), /*has_threads=*/false));
+    ASSERT_TRUE(verdicts.empty())
+        << verdicts.front().text
+        << "\nsee it with: cluster_sim --brief --templates --splits --workers --trace --log --seed "
+        << seed;
+  }
+}
+
 TEST(ClusterSimulation, RunsWithChunkedBodiesKeepAllPromises) {
   log::SetLevel(log::Level::kError);
   RunSeeds(1, kSanitized ? 2 : 8, &Plan::DrawChunked);

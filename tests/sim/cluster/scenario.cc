@@ -17,7 +17,7 @@ const std::vector<Scenario>& Scenarios() {
          {LifeScenarios(), OwnerScenarios(), MessageScenarios(), StateScenarios(), LimitScenarios(),
           BridgeScenarios(), PresenceScenarios(), StallScenarios(), UpgradeScenarios(),
           SlowDiskScenarios(), PlacementScenarios(), RouteScenarios(), RetainedScenarios(),
-          OrderingScenarios(), LoopScenarios()}) {
+          OrderingScenarios(), LoopScenarios(), SplitScenarios()}) {
       scenarios.insert(scenarios.end(), part.begin(), part.end());
     }
     return scenarios;

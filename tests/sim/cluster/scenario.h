@@ -53,6 +53,9 @@ inline void OmitLinkProbes(Nodes::Options& options) {
 [[nodiscard]] std::vector<Scenario> UpgradeScenarios();
 [[nodiscard]] std::vector<Scenario> StallScenarios();
 [[nodiscard]] std::vector<Scenario> LoopScenarios();
+[[nodiscard]] std::vector<Scenario> SplitScenarios();
+// Of the scenarios split-cut-points*: one for each seed from 1 on.
+inline constexpr std::uint64_t kSplitCutPoints = 49;
 // Of the scenarios upgrade-cut-points*: one for each seed from 1 on.
 inline constexpr std::uint64_t kUpgradeCutPoints = 15;
 

@@ -35,6 +35,16 @@ TEST(ClusterUpgrade, AnyNodeMayDieAtEachStepOfTheConversion) {
   }
 }
 
+TEST(ClusterSplit, AnyNodeMayFailAtEachStep) {
+  log::SetLevel(log::Level::kError);
+  for (std::uint64_t seed = 2; seed <= kSplitCutPoints; ++seed) {
+    const char* const name =
+        seed % 2 == 0 ? "split-cut-points" : "split-cut-points-without-clients";
+    const auto verdicts = Play(*FindScenario(name), seed);
+    ASSERT_TRUE(verdicts.empty()) << name << " " << seed << ": " << verdicts.front().text;
+  }
+}
+
 // In about every fourth run the successor steps down and leads again within one term.
 TEST(ClusterLeaders, ASecondLeadershipInOneTermRepeatsNoDelivery_G2) {
   log::SetLevel(log::Level::kError);

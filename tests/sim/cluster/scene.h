@@ -95,6 +95,12 @@ class Scene final : private Nodes {
   using Nodes::StallStore;
   using Nodes::Stop;
   [[nodiscard]] UpgradeStep GetUpgradeStep(Place node) const { return At(node)->GetUpgradeStep(); }
+  // As `ternctl cluster split` does, for the first doubling.
+  void OrderSplit(Place through) {
+    At(through)->store().first().cluster()->ReportSplit(shards_, /*finishes=*/false);
+  }
+  [[nodiscard]] SplitStep GetSplitStep(Place node) const { return At(node)->GetSplitStep(); }
+  [[nodiscard]] std::uint32_t CountShards(Place node) const { return At(node)->store().shards(); }
   [[nodiscard]] bool Lives(Place node) const { return At(node) != nullptr; }
   [[nodiscard]] bool Serves(Place node) const { return At(node)->serves(); }
   [[nodiscard]] std::size_t CountNodesUp(Place asked) const { return At(asked)->nodes_up(); }
