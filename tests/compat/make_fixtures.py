@@ -58,7 +58,7 @@ def run_nodes(ternmq, folder, settings, checkpoint_interval, extra_settings=()):
         for node in nodes:
             node.await_ready(DEADLINE_S)
         if len(nodes) > 1:
-            await_leaders(nodes, 16)
+            await_leaders(nodes, int(nodes[0].metric("ternmq_shards")))
         yield nodes
 
 
@@ -93,6 +93,15 @@ def write_stage(writer, nodes, stage, service):
             "tenants": TenantContents(nodes).write_stage(f"{stage}-tenant")}
 
 
+def split_shards(nodes, settings):
+    for node, own in zip(nodes, settings):
+        node.stop()
+        node.settings["cluster.shards"] = own["cluster.shards"] = 32
+        node.start_again().await_ready(DEADLINE_S)
+    wait_for(lambda: ask(nodes[0], "POST", "/cluster/split", {"confirm": True})[0] == 200, "the split to begin", DEADLINE_S)
+    wait_for(lambda: all(node.metric("ternmq_shards") == 32 for node in nodes), "32 shards", DEADLINE_S)
+
+
 def write_layout(name, ternmq, ternctl, scratch, output, service):
     """`service` is the HTTP service that the sinks write to."""
     folder = scratch / name
@@ -100,6 +109,7 @@ def write_layout(name, ternmq, ternctl, scratch, output, service):
     with run_nodes(ternmq, folder, manifest["nodes"], "1s", make_writer_settings("tables", service)) as nodes:
         writer = Writer(nodes)
         manifest["tables"] = write_stage(writer, nodes, "tables", service)
+        split_shards(nodes, manifest["nodes"])
         await_replication(nodes)
         wait_for(lambda: all(count_checkpoints(node) and not node.metric("ternmq_log_bytes") for node in nodes),
                  "a checkpoint of everything", DEADLINE_S)

@@ -68,7 +68,7 @@ class Fixture:
         newest = read_newest_format(broker_program())
         wait_for(lambda: all(node.metric("ternmq_formats") == newest for node in nodes), f"format {newest}", DEADLINE_S)
         nodes[0].await_lines(f"cluster format in use format={newest}")
-        await_leaders(nodes, 16)
+        await_leaders(nodes, nodes[0].settings.get("cluster.shards", 16))
 
 
 class Release(Fixture):

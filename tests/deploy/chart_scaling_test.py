@@ -6,6 +6,7 @@ Stand-ins for `getent` and `ternctl` replace the cluster's DNS. kubernetes_test.
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -50,8 +51,8 @@ class Scaling(unittest.TestCase):
             (self.folder / "bin" / name).chmod(0o755)
         self.addresses = dict(zip(PODS, free_addresses(len(PODS))))
 
-    def create_pod(self, name):
-        objects = manifests(VALUES)
+    def create_pod(self, name, values=VALUES):
+        objects = manifests(values)
         config = of_kind(objects, "ConfigMap")[0]["data"]["ternmq.yaml"].replace(f".{HEADLESS}:", ":")
         container = of_kind(objects, "StatefulSet")[0]["spec"]["template"]["spec"]["containers"][0]
         environment = {key: value.replace(f".{HEADLESS}:", ":") for key, value in variables(container, name).items()}
@@ -98,6 +99,36 @@ class Scaling(unittest.TestCase):
             code, output = self.run_job(3, pods, **quick, **options)
             self.assertEqual(code, 1, output)
             self.assertIn(reason, output.splitlines()[-1])
+
+    def test_an_upgrade_to_twice_the_shards_and_a_split_lose_nothing_G1(self):
+        def make_values(shards):
+            return {**VALUES, "replicaCount": 3, "config": {"node": {"threads": 1}, "cluster": {"shards": shards}}}
+
+        def count_shards():
+            return len(json.loads(self.run_ternctl(pods[0], "cluster", "shards").stdout or "{}").get("shards", []))
+
+        pods = [self.create_pod(name, make_values(4)) for name in PODS[:3]]
+        for pod in pods:
+            pod.start()
+        self.await_members(pods[0], PODS[:3])
+        load = Load(lambda: [pod.address for pod in pods if pod.runs()])
+        load.start()
+        load.goes_on()
+        for pod in reversed(pods):
+            pod.terminate()
+            pod.wait_end(60)
+            (pod.home / "data").rename(self.folder / "volume")
+            shutil.rmtree(pod.home)
+            pods[pods.index(pod)] = pod = self.create_pod(pod.name, make_values(8))
+            (self.folder / "volume").rename(pod.home / "data")
+            pod.start()
+            wait_for(pod.answers, f"{pod.name} to be ready", 60, 0.1)
+        wait_for(lambda: self.run_ternctl(pods[0], "cluster", "split", "--yes").returncode == 0, "the split to begin", 30, 0.5)
+        wait_for(lambda: count_shards() == 8, "8 shards", 60, 0.2)
+        load.goes_on()
+        load.end()
+        wait_for(lambda: not load.missing(), "every acknowledged message to arrive", 60)
+        load.subscriber.stop()
 
     def test_a_bootstrap_needs_every_pod_and_scaling_down_loses_nothing_G1(self):
         pods = [self.create_pod(name) for name in PODS]

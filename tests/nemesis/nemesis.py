@@ -28,6 +28,7 @@ lasting.py); --kills counts its rounds. Without --cluster the seed chooses 3 nod
 --hook sends every message and will through an intercepting gRPC hook, whose service is killed and paused as well.
 
 --upgrade-from PROGRAM starts the cluster with an older ternmq; its only fault is a rolling upgrade (upgrade.py).
+--splits N then doubles the shards N times, while one node after the other is killed.
 
 --mixed-with PROGRAM runs every second node with another ternmq, and goes on until each node has been killed.
 
@@ -250,7 +251,7 @@ class Run:
     def _kill(self):
         options, world = self.options, self.world
         if options.upgrade_from:
-            killer = Upgrade(world, self.cluster, os.path.abspath(broker_program()))
+            killer = Upgrade(world, self.cluster, os.path.abspath(broker_program()), options.splits)
         elif options.lasting:
             killer = self.lasting = LastingFaults(world, self.cluster, options)
         elif self.cluster:
@@ -362,6 +363,7 @@ def arguments():
     parser.add_argument("--hold", type=float, metavar="SECONDS", help="how long they outlast the deadline (default: 15 or 60)")
     parser.add_argument("--arbiter", action="store_true", help="the last node of --cluster is an arbiter")
     parser.add_argument("--upgrade-from", type=os.path.abspath, metavar="PROGRAM", help="the older ternmq to upgrade")
+    parser.add_argument("--splits", type=int, default=0, metavar="N", help="with --upgrade-from: doublings of the shards")
     parser.add_argument("--mixed-with", type=os.path.abspath, metavar="PROGRAM", help="the ternmq of every second node")
     parser.add_argument("--haproxy", action="store_true", help="all clients of the cluster go through HAProxy")
     parser.add_argument("--hook", action="store_true", help="intercept the load with a service that is killed and paused too")
