@@ -1,6 +1,6 @@
 """Measures how long clients wait after a node crashes or hangs, and prints a Markdown table in seconds.
 
-    tools/bench failover [--sessions 100000] [--kills N] [--hangs N] [--nodes 3] [--routes N] [--rolling]
+    tools/bench failover [--sessions 100000] [--kills N] [--hangs N] [--nodes 3] [--routes N] [--rolling] [--split]
 
 Each fault hits the directory's leader, which also leads some of the shards. "PUBACK" is the time until a publisher on another
 node gets the acknowledgement of a message that every shard must store. "session" is the time until a client of the failed node,
@@ -9,6 +9,7 @@ which reconnects at once, has its session on another node. The node is then rest
 --routes measures the longest turns of each kind of thread instead, while one node crashes and restarts. Half of the routes belong
 to ephemeral clients, and half to durable sessions. A restarted node's first turn replays its journal, before it accepts clients.
 --rolling instead restarts every node in turn under traffic, with sessions that subscribe to cmd/ID. Nothing may be lost.
+--split instead doubles two shards with those sessions, under the same traffic. Each split moves a quarter of them.
 Exit code: 0 passed, 1 a run failed, 2 usage error.
 """
 
@@ -28,6 +29,7 @@ import time
 from typing import Callable
 
 from raw_client import RawClient  # type: ignore[import]
+from support.admin_port import ask  # type: ignore[import]
 from support.broker_process import wait_for  # type: ignore[import]
 from support.cluster import are_leaders_spread, leading  # type: ignore[import]
 
@@ -40,6 +42,7 @@ from .harness.traffic import create_offline_sessions, open_client
 
 PROBE_SESSIONS = 256  # so that the hash leaves no shard without one
 DEADLINE_S = 60
+SPLIT_SHARDS = 2
 FILTERS_PER_CLIENT = 1000
 THREADS = {"reactor": "ternmq_turn_seconds", "shard": "ternmq_store_turn_seconds", "control": "ternmq_control_turn_seconds"}
 
@@ -132,50 +135,88 @@ def import_devices(ternctl: str, node: Node, count: int) -> list[str]:
     return names[::max(count // PROBE_SESSIONS, 1)]
 
 
-def measure_rolling_restart(nodes: list[Node], names: list[str]) -> None:
-    """Each other node publishes to the sessions `names` in turn. Every acknowledged message must arrive, in order."""
-    def count_sessions() -> int:
-        return sum(int(shard.get("sessions", 0)) for shard in list_shards(nodes[0]))
+class Commands:
+    """Publishes to the sessions `names` in turn. Every acknowledged message must arrive, in order."""
 
-    def publish(node: Node, own: list[str], done: threading.Event) -> float:
-        """Returns the longest wait for a PUBACK."""
+    def __init__(self, nodes: list[Node], names: list[str]) -> None:
+        self.first, self.names = nodes[0], names
+        self.sent: collections.Counter[str] = collections.Counter()
+        await_balance(nodes)
+        self.sessions = self.count_sessions()
+
+    def count_sessions(self) -> int:
+        return sum(int(shard.get("sessions", 0)) for shard in list_shards(self.first))
+
+    def publish(self, node: Node, own: list[str], done: threading.Event) -> float:
         longest_s = 0.0
         with contextlib.ExitStack() as stack:
             client = open_client(stack, node, f"publisher-{node.port}").await_connack()
             for name in itertools.takewhile(lambda _: not done.wait(0.01), itertools.cycle(own)):
                 start = time.monotonic()
-                client.send_publish(f"cmd/{name}", b"%d" % sent[name])
+                client.send_publish(f"cmd/{name}", b"%d" % self.sent[name])
                 client.await_puback()
-                sent[name] += 1
+                self.sent[name] += 1
                 longest_s = max(longest_s, time.monotonic() - start)
         return longest_s
 
-    sent: collections.Counter[str] = collections.Counter()
-    await_balance(nodes)
-    sessions = count_sessions()
+    def run_during(self, nodes: list[Node], act: Callable[[], None]) -> float:
+        """From each of the nodes. Returns the longest wait for a PUBACK."""
+        done = threading.Event()
+        with concurrent.futures.ThreadPoolExecutor(len(nodes)) as pool, contextlib.ExitStack() as stack:
+            stack.callback(done.set)
+            waits = [pool.submit(self.publish, node, self.names[at::len(nodes)], done) for at, node in enumerate(nodes)]
+            act()
+        return max(wait.result() for wait in waits)
+
+    def verify(self) -> None:
+        for name, count in self.sent.items():
+            with contextlib.ExitStack() as stack:
+                device = open_client(stack, self.first, name, durable=True).await_connack()
+                if not all(device.receive(b"%d" % number) for number in range(count)):
+                    raise RunFailed(f"{name} did not get its messages once and in order")
+        if self.count_sessions() != self.sessions:
+            raise RunFailed(f"{self.count_sessions()} of {self.sessions} sessions are left")
+        log(f"{self.sessions} sessions are left, and {self.sent.total()} messages have arrived")
+
+
+def measure_rolling_restart(nodes: list[Node], commands: Commands) -> None:
     print_header("node", "stop, s", "start until ready, s", "longest PUBACK, s", "MiB before", "highest MiB of any node")
     for number, node in enumerate(nodes):
-        others, done, before = [other for other in nodes if other is not node], threading.Event(), node.rss_bytes()
-        with concurrent.futures.ThreadPoolExecutor(len(others)) as pool, contextlib.ExitStack() as stack:
-            stack.callback(done.set)
-            waits = [pool.submit(publish, other, names[at::len(others)], done) for at, other in enumerate(others)]
-            start = time.monotonic()
+        before, times = node.rss_bytes(), [time.monotonic()]
+
+        def restart() -> None:
             node.stop(deadline_s=DEADLINE_S)
-            stopped = time.monotonic()
+            times.append(time.monotonic())
             node.start_again().await_ready(DEADLINE_S)
-            ready = time.monotonic()
+            times.append(time.monotonic())
             wait_for(lambda: are_leaders_spread(nodes), "every node to lead its shards", DEADLINE_S, 0.2)
             await_balance(nodes)
-        print_row(str(number), *(f"{s:.1f}" for s in (stopped - start, ready - stopped, max(wait.result() for wait in waits))),
+
+        longest_s = commands.run_during([other for other in nodes if other is not node], restart)
+        print_row(str(number), *(f"{s:.1f}" for s in (times[1] - times[0], times[2] - times[1], longest_s)),
                   str(before // MIB), str(measure_peak(nodes) // MIB))
-    for name, count in sent.items():
-        with contextlib.ExitStack() as stack:
-            device = open_client(stack, nodes[0], name, durable=True).await_connack()
-            if not all(device.receive(b"%d" % number) for number in range(count)):
-                raise RunFailed(f"{name} did not get its messages once and in order")
-    if count_sessions() != sessions:
-        raise RunFailed(f"{count_sessions()} of {sessions} sessions are left")
-    log(f"{sessions} sessions are left, and {sent.total()} messages have arrived")
+
+
+def measure_split(nodes: list[Node], commands: Commands) -> None:
+    for node in nodes:
+        node.stop(deadline_s=DEADLINE_S)
+        node.settings["cluster.shards"] = 2 * SPLIT_SHARDS
+        node.start_again().await_ready(DEADLINE_S)
+    await_balance(nodes)
+
+    def split() -> None:
+        status, answer, _ = ask(nodes[0], "POST", "/cluster/split", {"confirm": True})
+        if status != 200:
+            raise RunFailed(f"the split is refused: {answer}")
+        wait_for(lambda: nodes[0].metric("ternmq_shards") == 2 * SPLIT_SHARDS, "the split", DEADLINE_S, 0.2)
+        await_balance(nodes)
+
+    before = max(node.rss_bytes() for node in nodes)
+    for node in nodes:
+        node.reset_peak_rss()
+    longest_s = commands.run_during(nodes, split)
+    print_header("sessions moved by each split", "longest PUBACK, s", "MiB before", "highest MiB of any node")
+    print_row(str(commands.sessions // (2 * SPLIT_SHARDS)), f"{longest_s:.1f}", str(before // MIB), str(measure_peak(nodes) // MIB))
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -185,19 +226,22 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--nodes", type=int, default=3, choices=range(3, 33), metavar="N", help="3 to 32 (default 3)")
     parser.add_argument("--routes", type=int, default=0, help="measure the threads' turns with this many routes instead")
     parser.add_argument("--rolling", action="store_true", help="measure a rolling restart instead")
+    parser.add_argument("--split", action="store_true", help="measure a split of the shards instead")
     add_programs(parser, "ternmq", "ternbench", "ternctl")
 
 
 def run(options: argparse.Namespace) -> int:
     if min(options.sessions, options.kills, options.hangs) < 1:
         raise UsageError("--sessions, --kills and --hangs must be at least 1")
-    require_programs(options, "ternmq", "ternctl" if options.rolling else "ternbench")
-    with run_cluster(options.ternmq, options.nodes, {}) as nodes:
+    require_programs(options, "ternmq", "ternctl" if options.rolling or options.split else "ternbench")
+    with run_cluster(options.ternmq, options.nodes, {"cluster.shards": SPLIT_SHARDS} if options.split else {}) as nodes:
         if options.routes:
             measure_turns(nodes, options.routes)
             return 0
-        if options.rolling:
-            measure_rolling_restart(nodes, import_devices(options.ternctl, nodes[0], options.sessions))
+        if options.rolling or options.split:
+            commands = Commands(nodes, import_devices(options.ternctl, nodes[0], options.sessions))
+            (measure_split if options.split else measure_rolling_restart)(nodes, commands)
+            commands.verify()
             return 0
         create_sessions(options.ternbench, nodes, options.sessions)
         create_offline_sessions(nodes, [f"probe-{number}" for number in range(PROBE_SESSIONS)], lambda name: ["probe"])
