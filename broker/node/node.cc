@@ -130,11 +130,6 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
                                                              peers_->GetGroupPeers(transport));
              }),
       admin_(admin_port ? std::move(admin_port) : std::make_unique<AdminPort>(settings)) {
-  if (settings.cluster.shards != store_.map().capacity) {
-    log::Warn(
-        "cluster.shards is ignored; set it to the current number, or to twice that for a split",
-        {{"configured", settings.cluster.shards}, {"shards", store_.shards()}});
-  }
   peers_->Attach(store_);
   authority_.UseAccounts(accounts_.source());
   store_.WatchResources(pressure_, disk_);
@@ -343,6 +338,16 @@ void Node::SampleOverview() {
   expiry_watch_.Poll();
   overview_->Poll();
   topic_metrics_.Sample(admin::TopicMetrics::Clock::now());
+}
+
+void Node::CheckShardSetting() {
+  if (has_checked_shards_ || !Ready().ok) return;
+  has_checked_shards_ = true;
+  const std::uint32_t configured = settings_.cluster.shards;
+  const std::uint32_t shards = store_.target_shards();
+  if (configured == shards || configured == 2 * shards) return;
+  log::Warn("cluster.shards is ignored; set it to the current number, or to twice that for a split",
+            {{"configured", configured}, {"shards", shards}});
 }
 
 void Node::UpdateScheduling() {

@@ -121,6 +121,8 @@ class Node {
   // The main thread, about once a second after Start().
   void SampleOverview();
   void UpdateScheduling();
+  // Warns once if cluster.shards has no effect. Only a ready node knows its cluster's number.
+  void CheckShardSetting();
   void PollDefinitions() {
     file_definitions_->Poll();
     tenant_deleter_->Poll();
@@ -242,6 +244,7 @@ class Node {
   std::unique_ptr<admin::Api> api_;
   const std::unique_ptr<AdminPort> admin_;
   std::atomic<bool> serving_{false};
+  bool has_checked_shards_ = false;
 };
 
 }  // namespace tern::node

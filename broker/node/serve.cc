@@ -86,6 +86,7 @@ int Serve(const config::Sources& sources, const config::Loaded& loaded,
           node.MaybeBeginShutdownDrain();
         } else {
           node.UpdateScheduling();
+          if (chosen.shards) node.CheckShardSetting();
           node.LookForPlace();
           configuration.Poll(node);
           node.PollFiles();

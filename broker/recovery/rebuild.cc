@@ -121,7 +121,19 @@ class Rebuilder {
     shard.ForgetRetainedOrder();
     table::Batch batch = target_.tables().NewBatch(table::ShardId(number + 1));
     shard.Checkpoint(batch);
+    if (shard.split() && shard.split()->stage == replica::ShardSplit::Stage::kFrozen)
+      Unfreeze(number, *shard.split(), batch);
     return CommitGroup(number + 1, end, std::move(batch));
+  }
+
+  // A shard may only be frozen with an empty outbox, and this one has just been given wills. It
+  // returns to the end of its previous split, and drains again.
+  void Unfreeze(std::uint32_t number, replica::ShardSplit split, table::Batch& batch) const {
+    split.child = directory::GetNewestChild(split.bootstrap_shards, number, report_.shards);
+    if (split.child == 0) return batch.Delete(table::Table::kShard, replica::ShardSplit::kRowKey);
+    split.stage = replica::ShardSplit::Stage::kDone;
+    FieldWriter out;
+    batch.Put(table::Table::kShard, replica::ShardSplit::kRowKey, replica::EncodeRow(out, split));
   }
 
   Status RewindOutboxSources(table::ShardId shard) {

@@ -59,6 +59,13 @@ Status MakeReport(const StoredGroups& stored, const home::Identity& identity,
     } else if (!IsShardVoter(metadata.directory, identity.directory, number)) {
       report.outdated_shards.push_back(number);
     }
+    // Only the directory tells of a child if the node has neither it nor its parent.
+    if (number + 1 == report.shards &&
+        report.shards < metadata.directory.placement().CountServingShards() &&
+        std::ranges::binary_search(report.lost_shards,
+                                   directory::GetParent(identity.shards, report.shards))) {
+      ++report.shards;
+    }
     report.last_outbox.push_back(shard.outbox().last_number());
     for (const auto& [key, stream_log] : shard.streams().logs()) {
       report.last_stream_id = std::max(report.last_stream_id, key.id);

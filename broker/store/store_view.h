@@ -26,7 +26,7 @@ class StoreView {
   [[nodiscard]] const life::ShardRange& range() const { return range_; }
   // Those of range() that exist, and their numbers.
   [[nodiscard]] std::span<const ShardView> own() const {
-    return std::span(shards_).first(ListOwn().size());
+    return std::span(shards_).first(range_.Count(shards()));
   }
   [[nodiscard]] std::vector<std::uint32_t> ListOwn() const { return range_.List(shards()); }
   // Of the cluster.

@@ -559,6 +559,7 @@ bool Host::Mends(raft::GroupId id) const {
 }
 
 bool Host::Installing(raft::GroupId id) const {
+  if (is_seeding() && seeding_->seed.group == id) return true;
   const auto slot = slots_.find(id);
   return slot != slots_.end() && installs_.Has(*slot->second.group);
 }

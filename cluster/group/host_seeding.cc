@@ -21,7 +21,8 @@ void Host::RunSeeding() {
   const Seed& seed = seeding_->seed;
   seeding_->is_cancelled = stopping_;
   if (!seeding_task_.Busy()) {
-    if (stopping_) return seeding_.reset();
+    // A source that has been moved to another node meanwhile makes no more checkpoints.
+    if (stopping_ || Find(seed.source)->core().IsEmpty()) return seeding_.reset();
     if (Find(seed.source)->Checkpointed() < seeding_->source_applied) return HastenCheckpoint();
     seeding_task_.Begin([&engine = engine_, job = seeding_] {
       Status status = engine.NewImport(ShardOf(job->seed.group), job->rows);

@@ -62,7 +62,9 @@ std::size_t CatchUp::CountPending(const DirectoryView& view,
       std::ranges::count_if(nodes.all(), [](const auto& entry) { return entry.second.Stays(); }),
       directory.replicas());
   std::size_t pending = 0;
-  for (std::size_t number = 0; number < replicas.size(); ++number) {
+  // The process may have room for shards that no split has created yet.
+  const std::size_t shards = std::min(replicas.size(), directory.placement().shards().size());
+  for (std::size_t number = 0; number < shards; ++number) {
     const directory::ShardPlace& shard = directory.placement().shards()[number];
     const bool votes = IsVoterOn(shard, self_);
     // Without a quorum there is no leader to catch up with.

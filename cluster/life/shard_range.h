@@ -3,6 +3,7 @@
 
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -39,6 +40,11 @@ struct ShardRange {
       list.push_back(shard);
     }
     return list;
+  }
+  // The size of List(limit).
+  [[nodiscard]] constexpr std::uint32_t Count(std::uint32_t limit) const {
+    limit = std::min(limit, shards);
+    return limit / period * (end - first) + std::clamp(limit % period, first, end) - first;
   }
   // For a shard of this range: the one after it, and its position in List().
   [[nodiscard]] constexpr std::uint32_t GetNext(std::uint32_t shard) const {

@@ -75,7 +75,7 @@ Status IsOurs(disk::Files& files, const Options& options, const Identity& identi
             files.Describe(kIdentityName) + ": the data directory was created with " +
                 std::to_string(identity.shards) +
                 " shards, which can only be doubled; set cluster.shards to the current number or "
-                "twice that, or remove it"};
+                "twice that, or leave the setting out"};
   }
   if (options.membership && options.membership->cluster != identity.cluster) {
     return {Status::Kind::kNotOurs,

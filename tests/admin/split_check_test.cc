@@ -41,6 +41,11 @@ TEST_F(SplitCheck, RefusesAnyOtherSetting) {
   EXPECT_THAT(Check(), HasSubstr("at most 1024 shards"));
 }
 
+TEST_F(SplitCheck, SaysWhenTheConfiguredNumberIsReached) {
+  for (auto& node : *plan.mutable_nodes()) node.set_configured_shards(16);
+  EXPECT_THAT(Check(), HasSubstr("already has the 16 shards of cluster.shards"));
+}
+
 TEST_F(SplitCheck, RefusesWhatANodeCannotHold) {
   second().set_disk_spare_bytes(0);
   EXPECT_THAT(Check(), HasSubstr("node b needs 1 MiB of disk space"));

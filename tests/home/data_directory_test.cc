@@ -139,6 +139,9 @@ TEST_F(DataDirectoryTest, TheNumberOfShardsStays) {
   ASSERT_TRUE(Open(options).ok());
   EXPECT_EQ(directory_->identity().shards, 16u);
   options.shards_are_chosen = true;
+  ASSERT_TRUE(Open(options).ok()) << "twice the number prepares a split";
+  EXPECT_EQ(directory_->identity().shards, 16u);
+  options.shards = 24;
   ExpectRefusal(Open(options), Status::Kind::kNotOurs, "IDENTITY", "cluster.shards");
 }
 

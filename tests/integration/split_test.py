@@ -79,8 +79,10 @@ class Split(OwnBrokerTest):
                 await_shards([node], shards)
                 stays.disconnect(props={"session_expiry_interval": 0})
         self.assertGreater(sum(row["sessions"] for row in list_shards(node)[6:]), DEVICES / 3)
-        restart(node, 3)
-        node.await_lines("cluster.shards is ignored")
+        self.expect(run_ternctl(node, "cluster", "split", "--yes"), 1, "already has the 12 shards")
+        for count, stale in enumerate((48, 3), 1):
+            restart(node, stale)
+            node.await_lines("cluster.shards is ignored", count)
         node.stop()
         node.settings.update({key: value for key, value in cluster_settings(1)[0].items() if key != "node.name"})
         node.start_again().await_ready(60)

@@ -108,7 +108,7 @@ class Newcomers(StrangerTest):
         self.assert_stays_outside({"node.name": "tern-1"}, address(self.nodes[1]), "node.name")
 
     def test_other_shards(self):
-        self.assert_stays_outside({"cluster.shards": 8}, "cluster.shards is 8", "bootstrapped with 16")
+        self.assert_stays_outside({"cluster.shards": 8}, "cluster.shards is 8", "the cluster has 16")
 
     def test_an_older_version(self):
         newest = int(self.nodes[0].metric("ternmq_formats"))

@@ -111,7 +111,7 @@ TEST_F(Admitting, WhatDoesNotFitIsNamed) {
   Newcomer newcomer = Coming("d", 4);
   newcomer.shards = 8;
   EXPECT_THAT(Receive(directory, kSectionsHere, newcomer).refusal,
-              HasSubstr("8, but the cluster was bootstrapped with 16"));
+              HasSubstr("8, but the cluster has 16"));
   newcomer = Coming("b", 4);
   newcomer.cluster[0] = 7;
   EXPECT_THAT(Receive(directory, kSectionsHere, newcomer).refusal,

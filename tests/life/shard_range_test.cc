@@ -37,6 +37,8 @@ TEST(ShardRange, AShardSharesItsLoopWithItsDescendants) {
     EXPECT_EQ(range.LoopOf(own[position]), 1U);
   }
   EXPECT_FALSE(range.Contains(23));
+  for (std::uint32_t limit = 0; limit < 25; ++limit)
+    EXPECT_EQ(range.Count(limit), range.List(limit).size()) << limit;
 }
 
 TEST(ShardRange, ANumberThatIsNoShardBelongsToTheFirstLoop) {

@@ -78,9 +78,12 @@ class NodeSplitter {
     row.set_memory_spare_bytes(memory_.GetSpareBytes());
     std::error_code error;
     const std::uint64_t free = std::filesystem::space(settings_.node.data_dir, error).available;
-    if (!node_.disk().full())
-      row.set_disk_spare_bytes(free -
-                               std::min<std::uint64_t>(free, settings_.storage.free_bytes_min));
+    if (error) {
+      return {Kind::kUnavailable,
+              "node " + node_.name() + " cannot read its free disk space: " + error.message()};
+    }
+    const std::uint64_t reserve = settings_.storage.free_bytes_min;
+    if (!node_.disk().full() && free > reserve) row.set_disk_spare_bytes(free - reserve);
     return {};
   }
 
@@ -110,6 +113,12 @@ Outcome BeginSplit(const Cluster& cluster, v1::SplitShardsResponse& response) {
 
 Outcome SplitShards(const Cluster& cluster, const v1::SplitShardsRequest& request,
                     v1::SplitShardsResponse& response) {
+  // This node knows the cluster's format. An older one would only say that it lacks the call.
+  v1::SplitShardsResponse own;
+  if (Outcome outcome = cluster.CallNode(cluster.self(), rpc::SplitShards, {}, own);
+      !outcome.done()) {
+    return outcome;
+  }
   const auto replies = cluster.CallAll(rpc::SplitShards, {});
   if (!replies.listing.done()) return replies.listing;
   if (!replies.down.empty()) {

@@ -21,17 +21,23 @@ std::string CheckRoom(const v1::SplitNode& node, std::string_view resource, std:
 }
 
 std::string CheckSettings(const v1::SplitShardsResponse& plan) {
-  const auto is_ready = [&plan](const v1::SplitNode& node) {
-    return node.configured_shards() == plan.target_shards();
+  const auto all_have = [&plan](std::uint32_t shards) {
+    return std::all_of(plan.nodes().begin(), plan.nodes().end(),
+                       [shards](const auto& node) { return node.configured_shards() == shards; });
   };
-  if (std::all_of(plan.nodes().begin(), plan.nodes().end(), is_ready)) return {};
+  if (all_have(plan.target_shards())) return {};
+  const std::string remedy = absl::StrCat("set it to ", plan.target_shards(),
+                                          " on every node, and restart them one by one");
+  if (all_have(plan.shards())) {
+    return absl::StrCat("the cluster already has the ", plan.shards(),
+                        " shards of cluster.shards; to double them, ", remedy);
+  }
   const std::string settings =
       absl::StrJoin(plan.nodes(), ", ", [](std::string* out, const v1::SplitNode& node) {
         absl::StrAppend(out, node.configured_shards(), " on ", node.node());
       });
   return absl::StrCat("a split doubles the cluster's ", plan.shards(),
-                      " shards, but cluster.shards is ", settings, "; set it to ",
-                      plan.target_shards(), " on every node, and restart them one by one");
+                      " shards, but cluster.shards is ", settings, "; ", remedy);
 }
 
 }  // namespace

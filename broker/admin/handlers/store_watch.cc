@@ -83,7 +83,8 @@ std::vector<NodeFacts::Wait> StoreWatch::ListWaits() const {
     const life::ShardRange& range = each->view().range();
     waits.push_back({silent_s, "",
                      "its own thread of shards " + std::to_string(range.first) + " to " +
-                         std::to_string(range.end - 1),
+                         std::to_string(range.end - 1) +
+                         (store_.shards() > range.period ? ", and those split from them" : ""),
                      /*is_for_own_thread=*/true});
   }
   std::ranges::stable_sort(waits, std::greater(), &NodeFacts::Wait::age_s);

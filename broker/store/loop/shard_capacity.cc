@@ -31,13 +31,13 @@ ShardCapacity PlanShardCapacity(home::DataDirectory& data, std::uint32_t configu
   plan.stored = std::max(bootstrap, states.empty() ? 0 : states.rbegin()->first.raw());
   plan.at_start =
       is_standalone ? plan.stored : std::max(bootstrap, CountShardsOfDirectory(data.tables()));
-  const std::uint32_t used =
-      std::max({plan.at_start, plan.stored, logs.empty() ? 0 : logs.rbegin()->first.raw()});
+  const std::uint32_t logged = logs.empty() ? 0 : logs.rbegin()->first.raw();
+  const std::uint32_t used = std::max({plan.at_start, plan.stored, logged});
   plan.capacity = directory::IsDoubling(bootstrap, used)
                       ? used
                       : 2 * directory::GetLastDoubling(bootstrap, used);
   if (directory::IsDoubling(bootstrap, configured) &&
-      (configured == 2 * plan.capacity || logs.empty())) {
+      (configured == 2 * plan.capacity || logged == 0)) {
     plan.capacity = configured;
   }
   return plan;

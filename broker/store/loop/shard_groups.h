@@ -46,7 +46,7 @@ class ShardGroups : public ShardHosting, private net::TimerOwner {
  public:
   ShardGroups(net::Loop& loop, const Backing& backing, const std::optional<GroupPeers>& peers = {});
 
-  // The number of shards of the cluster, fixed at bootstrap.
+  // The number of shards at bootstrap.
   [[nodiscard]] std::uint32_t shards() const override { return backing_.data.identity().shards; }
   [[nodiscard]] std::uint64_t boot() const override { return backing_.data.identity().boot; }
 

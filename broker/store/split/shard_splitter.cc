@@ -96,7 +96,7 @@ void ShardSplitter::FinishAttempt(std::uint32_t shard, bool freezes, std::uint64
 
 void ShardSplitter::Seed(std::uint32_t shard, const ShardSplit& split, std::uint64_t now_ms) {
   if (!is_placed_) {
-    // A standalone node forgets the command when it restarts, and so does a recovery.
+    // A standalone node forgets the command when it restarts.
     if (now_ms < next_report_ms_) return;
     next_report_ms_ = now_ms + kSplitReportMs;
     return membership_.ReportSplit(split.child, /*finishes=*/false);
