@@ -127,13 +127,19 @@ class Split(OwnBrokerTest):
                                  for row in list_shards(newcomer) for copy in row["copies"]), "a replica to move", 60, 0.1)
             self.check(newcomer)
 
-    def test_a_node_is_recovered_in_the_middle_of_a_split(self):
+    def test_a_node_is_recovered_when_a_shard_has_split(self):
+        self.recover_during_split(lambda nodes: nodes[0].metric("ternmq_shards") > 4)
+
+    def test_a_node_is_recovered_while_a_shard_is_frozen(self):
+        self.recover_during_split(lambda nodes: sum(node.log().count("splitting a shard") for node in nodes) >= 2)
+
+    def recover_during_split(self, is_due):
         with Cluster(3, {"cluster.shards": 4}) as nodes:
             self.fill(nodes[0])
             for node in nodes:
                 restart(node, 8)
             wait_for(lambda: run_ternctl(nodes[0], "cluster", "split", "--yes").returncode == 0, "the split", 30, 0.1)
-            wait_for(lambda: nodes[0].metric("ternmq_shards") > 4, "the first new shard", 60, 0.005)
+            wait_for(lambda: is_due(nodes), "the moment to kill", 60, 0.005)
             for node in nodes:
                 node.kill()
             self.expect(force_new_cluster(nodes[0].data_dir, CONFIRM), 0, f"durable sessions: {DEVICES}")
