@@ -169,10 +169,9 @@ if(BUILD_TESTING)
   # Who only runs the broker (tools/run) has no test libraries; tools/test installs them first.
   # Every library that the tests require is looked up here, so that none can stop the configuration.
   find_package(GTest CONFIG QUIET)
-  find_package(benchmark CONFIG QUIET)
   find_package(wslay CONFIG QUIET)
   set(missing_test_libraries "")
-  foreach(library GTest::gtest GTest::gmock benchmark::benchmark wslay)
+  foreach(library GTest::gtest GTest::gmock wslay)
     if(NOT TARGET ${library})
       list(APPEND missing_test_libraries ${library})
     endif()

@@ -188,7 +188,7 @@ foreach(fixture fake_calls group_testing instant_hosting led_store model_store p
 endforeach()
 
 if(TERN_BUILD_ONCE)
-  set_target_properties(packet_seeds tern_mqtt_testing ternfloor ternfloor-tls PROPERTIES EXCLUDE_FROM_ALL ON)
+  set_target_properties(packet_seeds tern_mqtt_testing PROPERTIES EXCLUDE_FROM_ALL ON)
 endif()
 
 # The simulators spend their time in the broker's libraries, so their own code gains little from -O2.

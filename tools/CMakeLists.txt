@@ -1,4 +1,3 @@
 add_subdirectory(raftread)
 add_subdirectory(ternbench)
 add_subdirectory(ternctl)
-add_subdirectory(ternfloor)

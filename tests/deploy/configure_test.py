@@ -30,7 +30,7 @@ class WithoutTestLibraries(unittest.TestCase):
         self.assertIn("build bin/ternctl:", rules)
 
     def test_each_package_hidden(self):
-        for package, target in (("GTest", "GTest::gtest"), ("benchmark", "benchmark::benchmark"), ("wslay", "wslay")):
+        for package, target in (("GTest", "GTest::gtest"), ("wslay", "wslay")):
             with self.subTest(package):
                 self.assert_configures_without(target, f"-DCMAKE_DISABLE_FIND_PACKAGE_{package}=ON")
 

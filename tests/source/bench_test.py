@@ -19,7 +19,7 @@ from tools.benchmarks import BENCHMARKS, all as bench_all, command, scale  # noq
 from tools.benchmarks.harness import page  # noqa: E402
 from support.broker_process import wait_for  # noqa: E402
 
-OLD_NAMES = "backup bridge cluster compare durable hook limits scale search small start storm users".split()
+OLD_NAMES = "backup bridge compare hook limits scale search small start storm".split()
 
 
 def run_tool(name, *arguments):
@@ -50,7 +50,7 @@ class Bench(unittest.TestCase):
         for name in OLD_NAMES:
             self.assertEqual((TOP / f"tools/bench-{name}").resolve(), TOP / "tools/bench")
             self.assertIn(name, BENCHMARKS)
-        self.assertEqual(run_tool("bench-durable", "--list", "--only", "drain").stdout.split()[0], "drain")
+        self.assertIn("--repetitions", run_tool("bench-compare", "--help").stdout)
         done = run_tool("bench-hook", "--ternmq", "/nowhere")
         self.assertEqual(done.returncode, 2)
         self.assertIn("bench-hook: error: ternmq is not at /nowhere", done.stderr)
@@ -64,10 +64,6 @@ class Bench(unittest.TestCase):
             with mock.patch.object(importlib.import_module(f"tools.benchmarks.{argv[1]}"), "run", return_value=0):
                 self.assertEqual(command.main(argv), 0)
 
-    def test_a_speed_row_is_met_by_its_ratio_or_near_its_floor(self):
-        for new, floor, met in ((7, None, True), (9, None, False), (7, 1, True), (9, 7, True), (9, 6, False)):
-            self.assertEqual(scale.judge_ratio("", new / 10, 0.8, floor and new / floor).met, met, (new, floor))
-
     def test_a_machine_that_slows_down_within_a_round_does_not_change_the_ratio(self):
         self.assertEqual(scale.compute_ratio([1, 1, 3], [2, 6, 6]), 0.5)
 
@@ -78,6 +74,18 @@ class Bench(unittest.TestCase):
             self.assertEqual(page.quote_figures(text, tables), text, path)
             quoted |= set(page.QUOTE.findall(text))
         self.assertEqual(quoted, set(page.FIGURES))
+
+    def test_the_charts_show_the_tables_of_the_page(self):
+        for path, chart in page.draw_charts((TOP / page.PAGE).read_text()).items():
+            self.assertEqual((TOP / path).read_text(), chart, path)
+            self.assertNotIn("not measured", chart)
+
+    def test_the_page_gets_figures_without_targets(self):
+        table = ("| part | figure | measured | target | |\n|---|---|---:|---:|---|\n"
+                 "| a | x \\| y | 3 ms | at most 2 ms | MISSED |\n| a | rows | 7 | 7 | ok |\n| b | time | 1 s |  |  |\n")
+        self.assertEqual(page.extract_tables(table),
+                         "| part | figure | measured |\n|---|---|---:|\n| a | x \\| y | 3 ms |\n| b | time | 1 s |")
+        self.assertNotRegex((TOP / page.PAGE).read_text(), r"MISSED|\| target \|")
 
 
 MESSAGES = """| case | one node per s | three nodes CPU | three nodes per s |
@@ -124,18 +132,20 @@ class All(unittest.TestCase):
         self.assertIn("<!--qos0.rate1-->2,300,000<!--/--> | <!--qos0.rate3-->(not measured)<!--/-->", self.read("README.md"))
         for quote in ("<!--qos0.cpu3-->1.3 us<", "<!--durable.cpu3-->12 us<", "<!--capacity.3-->250,000<"):
             self.assertIn(quote, self.read("deploy/docs/sizing.md"))
+        self.assertIn(">2,350,000<", self.read("deploy/docs/performance-rate.svg"))
         (report,) = (self.top / "build/bench").iterdir()
         self.assertRegex(report.read_text(), r"(?s)the setup.*a log between the rows.*progress")
 
     def test_a_bad_run_keeps_its_rows_and_the_other_tables(self):
         self.fill_page()
         others = [self.read_section(name) for name in ("run", "fleet")]
+        bench_all.describe_setup.return_value = "another setup"
         outcomes = [bench_all.Outcome(1, "Traceback", ""), bench_all.Outcome(1, OTHER, "FAILED Target missed: too slow\n"),
                     bench_all.Outcome(None, OTHER, "")]
         self.assertEqual(self.run_all(outcomes, "--only", "messages", "hook", "start"), 1)
-        self.assertIn("Not measured.\n\nThe run failed.\n\nRun separately: the setup.", self.read_section("messages"))
+        self.assertIn("Not measured.\n\nThe run failed.\n\nThis table is of another setup.", self.read_section("messages"))
         self.assertNotIn("2,300,000", self.read("README.md"))
-        self.assertIn("| first | 1 |\n\nTarget missed: too slow.", self.read_section("hook"))
+        self.assertIn("| first | 1 |\n\nThis table is of another setup.", self.read_section("hook"))
         self.assertIn("| first | 1 |\n\nThe run reached its deadline.", self.read_section("start"))
         self.assertEqual([self.read_section(name) for name in ("run", "fleet")], others)
 

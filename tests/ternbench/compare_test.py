@@ -59,14 +59,12 @@ class Compare(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn("--tls-groups nothing", done.stderr)
 
-    def test_resumed_sessions_beside_a_bare_openssl_server(self):
+    def test_resumed_sessions(self):
         done = compare("--brokers", "ternmq", "--ternmq", os.environ["TERNMQ"], "--only", "resumed",
-                       "--floor", os.path.join(os.path.dirname(running.TERNBENCH), "ternfloor-tls"),
                        "--seconds", "0.5", "--warmup", "0.1", "--repetitions", "1")
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn("| bare OpenSSL: CPU us |", done.stdout)
         for version in ("1.2", "1.3"):
-            self.assertRegex(done.stdout, rf"TLS {version}, resumed: CONNECT \+ close \| [\d.]+ \|.*\| [\d.]+ \|\n")
+            self.assertRegex(done.stdout, rf"TLS {version}, resumed: CONNECT \+ close \| [\d.]+ \| [\d,]+ \|")
 
     def test_wrong_arguments_are_refused(self):
         self.assertEqual(compare("--brokers", "other").returncode, 2)

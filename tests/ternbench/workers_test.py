@@ -1,4 +1,4 @@
-"""Shard threads under real load, and the floor program. ternbench verifies every message."""
+"""Shard threads under real load. ternbench verifies every message."""
 
 import os
 import subprocess
@@ -12,7 +12,6 @@ sys.path[:0] = [str(TOP), str(TOP / "tests")]
 from support.broker_process import BrokerProcess, wait_for  # noqa: E402
 from support.cluster import Cluster, are_leaders_spread  # noqa: E402
 
-from tools.benchmarks.harness.floor import run_floor  # noqa: E402
 from tools.benchmarks.harness.process import count_store_threads  # noqa: E402
 
 TERNBENCH = Path(os.environ["TERNBENCH"])
@@ -52,18 +51,6 @@ class Workers(LoadTest):
             self.assertEqual(count_store_threads(node.process.pid), 3)
             self.run_load([node], "one-to-one -c 100 -w 64 --qos 1 --durable")
             self.run_load([node], "one-to-one -c 48 -w 16 --qos 2 --durable --payload 5000")
-
-
-class Floor(LoadTest):
-    def test_it_delivers_what_it_is_measured_with(self):
-        cases = ((1, 0, "one-to-one -c 2 -w 10 --qos 2"), (3, 2000, "fan-in -P 9 -S 1 --wildcard --qos 1"))
-        for count, tick_us, workload in cases:
-            with self.subTest(workload), run_floor(TERNBENCH.with_name("ternfloor"), count, tick_us) as nodes:
-                self.run_load(nodes, f"{workload} --durable")
-
-    def test_it_forwards_without_a_log(self):
-        with run_floor(TERNBENCH.with_name("ternfloor"), 3, 0, durable=False) as nodes:
-            self.run_load(nodes, "one-to-one -c 6 -w 64 --qos 1 --cross")
 
 
 if __name__ == "__main__":

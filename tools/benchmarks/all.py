@@ -1,11 +1,11 @@
-"""Measures the tables of deploy/docs/performance.md and rewrites them, with the figures that README.md and sizing.md quote.
+"""Measures and rewrites the tables and charts of deploy/docs/performance.md, and the figures that README.md and sizing.md quote.
 
     tools/bench all [--only NAME...]
 
 It needs an idle machine, Mosquitto, nats-server, and ternmq, ternctl, ternbench and shard_start_bench in build/release.
 Each run is a process of its own. Beyond its estimate it may use half of the spare --minutes, so a run that hangs leaves the
 later ones their time. A failed run keeps the rows that it has printed; without any, its table says "Not measured".
-With --only, the other tables stay, and each new one gets its own date. All output is kept in build/bench/.
+With --only, the other tables stay. Targets and verdicts are left out of the page; all output is kept in build/bench/.
 Exit code: 0 all passed, 1 a run failed or missed a target, 2 usage error.
 """
 
@@ -26,7 +26,7 @@ from support.broker_process import die_with_parent  # type: ignore[import]
 
 from .harness.errors import TARGET_MISSED, UsageError, log
 from .harness.options import BIN, MOSQUITTO, TOP, is_program, require_mosquitto
-from .harness.page import NOT_MEASURED, extract_tables, write_sections
+from .harness.page import NOT_MEASURED, PAGE, extract_tables, find_section, write_sections
 from .harness.report import print_header, print_row
 
 STOP_S = 3  # from SIGTERM to SIGKILL
@@ -52,17 +52,14 @@ RUNS = {
     "memory": Run("memory --count 100000", 50),
     "failover": Run("failover --sessions 100000 --kills 3 --hangs 2", 78),
     "storm": Run("storm --clients 50000", 30),
-    "backup": Run("backup FOLDER --fill 100000 10 --retained 10000", 150),
+    "backup": Run("backup FOLDER --fill 100000 10 --retained 10000", 80),
     "start": Run("start FOLDER --fill 500000 5", 35),
-    "streams": Run("streams", 400),
-    "tenants": Run("tenants", 175),
+    "streams": Run("streams", 350),
+    "tenants": Run("tenants --only inside many noisy create delete", 125),
 }
 # These others do not fit into the default time limit, and run only with --only.
 EXTRA_RUNS = {
-    "speed": Run("scale --only speed --seconds 1 --rounds 7", 330),
     "share": Run("scale --only share", 220),
-    "tls": Run("compare --only mqtts-connect --only rsa --only resumed --seconds 0.8 --warmup 0.2 --repetitions 7 "
-               "--floor build/release/bin/ternfloor-tls", 100),
     "sinks": Run("sinks", 200),
 }
 KNOWN_RUNS = {**RUNS, **EXTRA_RUNS}
@@ -85,7 +82,6 @@ def require_build(names: list[str]) -> None:
     require_mosquitto()
     fills = any("--fill" in KNOWN_RUNS[name].arguments for name in names)
     targets = ["ternmq", "ternctl", "ternbench", *(["shard_start_bench"] if fills else [])]
-    targets += [floor for name, floor in (("speed", "ternfloor"), ("tls", "ternfloor-tls")) if name in names]
     if missing := [target for target in targets if not is_program(str(BIN / target))]:
         raise UsageError(f"programs are missing; run: cmake --build --preset release --target {' '.join(missing)}")
 
@@ -174,8 +170,9 @@ def run(options: argparse.Namespace) -> int:
         took_s, problem = time.monotonic() - begin, describe_problem(outcome)
         record(f"\n## tools/bench {KNOWN_RUNS[name].arguments}\n\n{problem or 'Passed'}; {took_s:.0f} s.\n\n{outcome.output}\n"
                + textwrap.indent(outcome.errors, "    "))
-        alone = f"Run separately: {setup}" if options.only else ""
-        update_page({name: format_section(name, extract_tables(outcome.output), problem, alone)})
+        is_other_setup = options.only and setup not in find_section((TOP / PAGE).read_text(), "run")[1]
+        update_page({name: format_section(name, extract_tables(outcome.output), "" if TARGET_MISSED in problem else problem,
+                                          f"This table is of {setup}" if is_other_setup else "")})
         print_row(name, problem or "ok", f"{took_s:.0f}", estimates[number], f"{deadline_s:.0f}")
         if problem:
             failed.append(name)

@@ -13,7 +13,7 @@ within every repetition, so that background load affects both equally; the table
 - broker memory per idle connection (a new process for each measurement);
 - the same over TLS, WebSocket and both (--only tls, --only ws), with one P-256 certificate for both brokers;
 - CONNECT + close over TLS with an RSA 2048 certificate (--only rsa), and with resumed sessions (--only resumed).
-  --floor adds a bare OpenSSL server to these rows. All key exchanges use X25519.
+  All key exchanges use X25519.
 
 The generator shares the CPUs with the broker, which limits throughput, so compare CPU time
 per delivery first. Exit code 1 if a run fails, for example by losing a QoS 1 or 2 message.
@@ -26,13 +26,12 @@ import socket
 import statistics
 import subprocess
 import tempfile
-from typing import Callable, Iterator, NamedTuple
+from typing import Iterator, NamedTuple
 
-from support.broker_process import BrokerProcess, die_with_parent, free_port, wait_for  # type: ignore[import]
+from support.broker_process import BrokerProcess, free_port, wait_for  # type: ignore[import]
 from support.certificates import Authority  # type: ignore[import]
 
 from .harness.errors import UsageError, log, print_failures
-from .harness.floor import FloorNode
 from .harness.nodes import Node, run_broker
 from .harness.options import (MOSQUITTO, add_cases, add_programs, add_seconds, is_selected, require_mosquitto, require_programs,
                               write_json)
@@ -204,7 +203,7 @@ class Comparison:
             self.results.append({"broker": name, "case": case.name, "repetition": repetition, "result": result})
         return passed
 
-    def _repeat(self, case: Case, arguments: str = "", after_round: Callable[[], None] = lambda: None) -> Runs:
+    def _repeat(self, case: Case, arguments: str = "") -> Runs:
         options = self._options
         runs: Runs = {name: [] for name in options.brokers}
         for repetition in range(options.repetitions):
@@ -213,21 +212,7 @@ class Comparison:
                     self._running[name] = self._stack.enter_context(self._start_broker(name))
                 runs[name] += self._run_once(name, self._running[name], case,
                                              f"{arguments} -s {options.seconds} --warmup {options.warmup}", repetition)
-            after_round()
         return runs
-
-    def _measure_floor(self, case: Case) -> list[Result]:
-        if not self._options.floor or case.copies or case.listener not in ("mqtts", "rsa"):
-            return []
-        options, port, prefix = self._options, free_port(), "rsa_" if case.listener == "rsa" else ""
-        command = [options.floor, str(port), self._files[f"{prefix}cert"], self._files[f"{prefix}key"]]
-        with subprocess.Popen(command, preexec_fn=die_with_parent) as process:
-            try:
-                wait_for(lambda: is_listening(port), "ternfloor-tls to listen")
-                workload = f"{case.workload} -s {options.seconds} --warmup {options.warmup}"
-                return [run_ternbench(options.ternbench, [FloorNode(port, process)], workload)]
-            finally:
-                process.kill()
 
     def _measure_open_loop(self, case: Case, slowest_per_s: float) -> list[str]:
         """Halves the rate until all brokers sustain it. Returns the cells of the rate and the latencies."""
@@ -255,12 +240,10 @@ class Comparison:
         """Returns the name of the case's table, and its cells."""
         if case.workload.startswith("idle"):
             return "memory", self._measure_memory(case)
-        floors: list[Result] = []
-        runs = self._repeat(case, after_round=lambda: floors.extend(self._measure_floor(case)))
+        runs = self._repeat(case)
         cells = format_cpu(runs, "broker") + format_medians(runs, "work", "per_second", ",.0f")
         if not case.copies:
-            floor = format_cpu({"floor": floors}, "broker") if self._options.floor else []
-            return "connections", cells + format_latency(runs) + floor
+            return "connections", cells + format_latency(runs)
         if all(runs.values()) and self._options.load > 0:
             cells += self._measure_open_loop(case, min(take_median(results, "work", "per_second") for results in runs.values()))
         else:
@@ -280,7 +263,7 @@ def print_report(options: argparse.Namespace, results: list[Result], rows: dict[
     cpu, rate, latency, generator = ([form.format(name) for name in options.brokers]
                                      for form in ("{}: CPU us", "{}: per s", "{}: p50 / p99", "generator us, {}"))
     headers = {"messages": ["Message, per delivery", *cpu, *rate, "sent per s", *latency, *generator],
-               "connections": ["Connection", *cpu, *rate, *latency, *(["bare OpenSSL: CPU us"] if options.floor else [])],
+               "connections": ["Connection", *cpu, *rate, *latency],
                "memory": ["Memory per connection (RSS, bytes)", *options.brokers]}
     for table in filter(rows.get, headers):
         print()
@@ -298,7 +281,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--load", type=float, default=0.4,
                         help="rate of the open loop as a part of what the slower broker can do (default 0.4; 0: none)")
     parser.add_argument("--old", metavar="PROGRAM", help="also measure this older ternmq, such as that of tools/build-old")
-    parser.add_argument("--floor", metavar="PROGRAM", help="also measure TLS connections to build/release/bin/ternfloor-tls")
     add_programs(parser, "ternmq", "ternbench")
     parser.set_defaults(mosquitto="mosquitto")  # BrokerProcess finds it by this name
 
@@ -311,8 +293,6 @@ def run(options: argparse.Namespace) -> int:
     if options.repetitions < 1:
         raise UsageError("--repetitions must be at least 1")
     require_programs(options, "ternbench", *(name for name in options.brokers if name != "mosquitto"))
-    if options.floor:
-        require_programs(options, "floor")
     if "mosquitto" in options.brokers:
         require_mosquitto()
     cases = [case for case in list_cases()

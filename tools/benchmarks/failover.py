@@ -216,7 +216,7 @@ def measure_split(nodes: list[Node], commands: Commands) -> None:
         node.reset_peak_rss()
     longest_s = commands.run_during(nodes, split)
     print_header("sessions moved by each split", "longest PUBACK, s", "MiB before", "highest MiB of any node")
-    print_row(str(commands.sessions // (2 * SPLIT_SHARDS)), f"{longest_s:.1f}", str(before // MIB), str(measure_peak(nodes) // MIB))
+    print_row(str(commands.sessions // (2 * SPLIT_SHARDS)), f"{longest_s:.1f}", before // MIB, measure_peak(nodes) // MIB)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

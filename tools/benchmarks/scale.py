@@ -5,18 +5,16 @@
   share      the busiest shard thread's share of store CPU time, for durable publishes, retained writes and CONNECT + SUBSCRIBE;
              the target is 1.5 / min(nodes x shard threads, shards). It needs no older program.
   speed      all of these parts:
-    qos1, shared                CPU time per QoS 1 message without sessions: pairs, and a shared group
+    qos0, qos1, shared          CPU time per message without sessions: pairs, and a shared group
     durable-qos1, durable-qos2  the same with durable sessions
+    retained                    CPU time per retained write of QoS 1
     cluster, fleet              durable QoS 1 on three nodes: saturated, and from 3,000 clients that send once a second
     lone                        latency of a message that arrives alone
     idle                        CPU time and wake-ups without clients
-  ephemeral  CPU time per message without sessions: QoS 0, and three nodes
-  failover   time from kill -9 of one of three nodes until a message for all shards is acknowledged
 
-A figure "a / b" has the newer and the older program, and its target is a ratio to 0.7.7. A CPU target is also met within
-1.3 times of ternfloor (next to ternbench), which does only the I/O. Both programs have their default settings; --set changes
-those of the newer one. A million sessions need about 7 GB of memory. A part that fails or reaches its time limit reports a missed
-target, and the next one starts.
+A figure "a / b" has the newer and the older program, and its target is a ratio to 0.8.0. Both programs have their default
+settings; --set changes those of the newer one. A part that fails or reaches its time limit reports a missed target, and the next
+one starts.
 Exit code: 0 all targets met, 1 a target missed, 2 usage or build error.
 """
 
@@ -27,24 +25,19 @@ import os
 import statistics
 import time
 from functools import partial
-from pathlib import Path
 from typing import Any, Callable, Iterator
 
 from .harness.errors import TARGET_MISSED, RunFailed, UsageError
-from .harness.floor import run_floor
-from .harness.nodes import MIB, Node, await_balance, list_pids, list_shards, measure_peak, run_cluster, sum_metric
+from .harness.nodes import MIB, Node, await_balance, list_pids, list_shards, measure_peak, run_cluster
 from .harness.options import add_programs, add_seconds, add_settings, build_old_release, require_programs
 from .harness.process import compute_shares, count_store_threads, count_wakeups, sample_threads
 from .harness.report import Report, Row, at_most, format_number, run_parts
 from .harness.ternbench import Result, run_ternbench
-from .harness.traffic import create_offline_sessions, open_client
 
-SPEED_PARTS = ("qos1", "shared", "durable-qos1", "durable-qos2", "cluster", "fleet", "lone", "idle")
-PARTS = ("share", "speed", *SPEED_PARTS, "ephemeral", "failover")
+SPEED_PARTS = ("qos0", "qos1", "shared", "durable-qos1", "durable-qos2", "retained", "cluster", "fleet", "lone", "idle")
+PARTS = ("share", "speed", *SPEED_PARTS)
 
 NO_WORSE_RATIO_MAX = 1.05  # allows for the noise between two runs of one program
-FLOOR_RATIO_MAX = 1.3
-FLOOR_EVERY = 3  # rounds
 WARMUP_S = 0.5
 
 WORKERS_KEY = "node.workers"
@@ -57,12 +50,8 @@ SHARE_WORKLOADS = {
 IMBALANCE_MAX = 1.5
 THREAD_PERCENT_MAX = {9: 9}  # of the cluster's CPU, by number of nodes
 
-PROBE_SESSIONS_PER_SHARD = 16  # so that the hash leaves no shard without one
-
 IDLE_WAKEUPS_MAX = 10  # of a single node
-IDLE_RATIO_MAX = 0.5  # CPU time of a node of three
 IDLE_SETTLE_S = 3
-GROUP_COMMIT_US = 2000  # the default of storage.group_commit
 
 
 @dataclasses.dataclass(frozen=True)
@@ -81,7 +70,6 @@ class Options:
     ternbench: str
     seconds: float
     rounds: int
-    sessions: int
 
 
 @contextlib.contextmanager
@@ -99,9 +87,8 @@ def run_both(options: Options, count: int) -> Iterator[tuple[list[Node], list[No
         yield new, old
 
 
-def run_load(options: Options, nodes: list[Node], workload: str, seconds: float | None = None,
-             warmup_s: float = WARMUP_S) -> Result:
-    result = run_ternbench(options.ternbench, nodes, workload, "-s", seconds or options.seconds, "--warmup", warmup_s,
+def run_load(options: Options, nodes: list[Node], workload: str, warmup_s: float = WARMUP_S) -> Result:
+    result = run_ternbench(options.ternbench, nodes, workload, "-s", options.seconds, "--warmup", warmup_s,
                            "--stall", 30, "--drain", 30)
     if not result["work"]["count"]:
         raise RunFailed(f"ternbench {workload}: no operation completed; raise --seconds")
@@ -130,33 +117,6 @@ def measure_shares(options: Options, report: Report, count: int, workers: int) -
         report(judge_shares("any thread, of all CPU", [share.busiest_of_all for share in shares], THREAD_PERCENT_MAX[count]))
 
 
-def measure_failover(options: Options, report: Report, program: Program, old_times_s: list[float]) -> None:
-    """Kills the node that leads most, and times a message that every shard must store. The older program sets the target."""
-    with run_balanced(program, 3) as nodes, contextlib.ExitStack() as stack:
-        run_load(options, nodes, f"connect -c 500 --durable --subscribe -n {options.sessions}", seconds=3000, warmup_s=0)
-        probes = [f"probe-{number}" for number in range(PROBE_SESSIONS_PER_SHARD * len(list_shards(nodes[0])))]
-        create_offline_sessions(nodes, probes, lambda name: ["probe"])
-        await_balance(nodes)
-        sessions = sum(shard.get("sessions", 0) for shard in list_shards(nodes[0]))
-        report(Row("durable sessions", f"{sessions:,}", f"at least {options.sessions:,}", sessions >= options.sessions))
-        survivor, _, victim = sorted(nodes, key=lambda node: sum_metric([node], "ternmq_store_leader"))
-        publisher = open_client(stack, survivor, "publisher").await_connack()
-        publisher.send_publish("probe", b"before")
-        publisher.await_puback()
-        start = time.monotonic()
-        victim.process.kill()
-        publisher.send_publish("probe", b"after")
-        publisher.await_puback()
-        figure, took_s = "publishing resumes after kill -9", time.monotonic() - start
-    if program is options.old:
-        old_times_s.append(took_s)
-        report(Row(figure, f"{took_s:.2f} s"))
-    elif old_times_s:
-        report(at_most(figure, took_s, old_times_s[0] * NO_WORSE_RATIO_MAX, "s", 2))
-    else:
-        report(Row(figure, f"{took_s:.2f} s", "that of the older program, which failed", False))
-
-
 @dataclasses.dataclass(frozen=True)
 class Load:
     part: str
@@ -164,34 +124,24 @@ class Load:
     nodes: int
     workload: str
     ratio_max: float = NO_WORSE_RATIO_MAX
-    has_floor: bool = True
-    latency_ms_max: dict[str, float] = dataclasses.field(default_factory=dict)
     peak_mib_max: float | None = None
 
 
 # Many pairs, so that the result does not depend on which node leads one client's shard.
 LONE_WORKLOAD = "one-to-one -c 36 --rate 100 --qos 1"
 LOADS = (
-    Load("qos1", "10 pairs without sessions", 1, "one-to-one -c 10 -w 100 --qos 1", 0.7, has_floor=False),
-    Load("shared", "10 publishers, 4 members", 1, "fan-in -P 10 -S 4 -w 100 --shared --wildcard --qos 1", 0.6, has_floor=False),
-    Load("durable-qos1", "10 pairs", 1, "one-to-one -c 10 -w 100 --qos 1 --durable", 0.8, peak_mib_max=100),
-    Load("durable-qos2", "10 pairs", 1, "one-to-one -c 10 -w 100 --qos 2 --durable", 0.6),
-    Load("cluster", "36 durable pairs", 3, "one-to-one -c 36 -w 64 --qos 1 --durable", 0.75),
-    Load("fleet", "3,000 durable clients", 3, "fan-in -P 3000 -S 1 --wildcard --rate 3000 --qos 1 --durable", 0.8,
-         latency_ms_max={"p50": 3, "p99": 8}),
-    Load("lone", "without sessions", 1, LONE_WORKLOAD, has_floor=False),
-    *(Load("lone", "durable", count, f"{LONE_WORKLOAD} --durable", has_floor=False) for count in (1, 3)),
-    *(Load("ephemeral", "QoS 0", count, "one-to-one -c 32 -w 64", has_floor=False) for count in (1, 3)),
-    Load("ephemeral", "QoS 1", 3, "one-to-one -c 36 -w 64 --qos 1"),
+    *(Load("qos0", "32 pairs", count, "one-to-one -c 32 -w 64") for count in (1, 3)),
+    Load("qos1", "10 pairs without sessions", 1, "one-to-one -c 10 -w 100 --qos 1"),
+    Load("qos1", "36 pairs without sessions", 3, "one-to-one -c 36 -w 64 --qos 1"),
+    Load("shared", "10 publishers, 4 members", 1, "fan-in -P 10 -S 4 -w 100 --shared --wildcard --qos 1"),
+    Load("durable-qos1", "10 pairs", 1, "one-to-one -c 10 -w 100 --qos 1 --durable", 0.85, peak_mib_max=100),
+    Load("durable-qos2", "10 pairs", 1, "one-to-one -c 10 -w 100 --qos 2 --durable", 0.8),
+    Load("retained", "50,000 topics", 1, "publish -c 10 -w 100 --qos 1 --retain --topics 5000", 0.8),
+    Load("cluster", "36 durable pairs", 3, "one-to-one -c 36 -w 64 --qos 1 --durable", 0.9),
+    Load("fleet", "3,000 durable clients", 3, "fan-in -P 3000 -S 1 --wildcard --rate 3000 --qos 1 --durable"),
+    Load("lone", "without sessions", 1, LONE_WORKLOAD),
+    *(Load("lone", "durable", count, f"{LONE_WORKLOAD} --durable") for count in (1, 3)),
 )
-
-
-def sample_floor(options: Options, load: Load) -> float:
-    """Returns ternfloor's CPU time per delivery."""
-    tick_us = GROUP_COMMIT_US if load.part == "fleet" else 0
-    program = Path(options.ternbench).resolve().with_name("ternfloor")
-    with run_floor(program, load.nodes, tick_us, "--durable" in load.workload) as nodes:
-        return float(run_load(options, nodes, load.workload)["broker"]["cpu_us_per_work"])
 
 
 def format_pair(values: list[float]) -> str:
@@ -203,22 +153,10 @@ def compute_ratio(values: list[float], references: list[float]) -> float:
     return statistics.median(value / reference for value, reference in zip(values, references, strict=True))
 
 
-def judge_ratio(figure: str, ratio: float, ratio_max: float, floor_ratio: float | None = None) -> Row:
-    row = at_most(figure, ratio, ratio_max, digits=2)
-    if floor_ratio is None:
-        return row
-    return Row(figure, f"{row.measured}; {floor_ratio:.2f} x floor", f"{row.target}, or {FLOOR_RATIO_MAX} x floor",
-               row.met or floor_ratio <= FLOOR_RATIO_MAX)
-
-
 def measure_load(options: Options, report: Report, load: Load) -> None:
     """The programs take turns, so that all see the same noise. Reports the medians."""
-    rounds, floors = [], []
     with run_both(options, load.nodes) as clusters:
-        for number in range(options.rounds):
-            rounds.append([run_load(options, nodes, load.workload) for nodes in clusters])
-            if load.has_floor and number % FLOOR_EVERY == 0:
-                floors.append(sample_floor(options, load))
+        rounds = [[run_load(options, nodes, load.workload) for nodes in clusters] for _ in range(options.rounds)]
         peak_mib = measure_peak(clusters[0]) / MIB
 
     def take_series(section: str, key: str) -> list[list[float]]:
@@ -233,11 +171,7 @@ def measure_load(options: Options, report: Report, load: Load) -> None:
     else:
         judged = "broker", "cpu_us_per_work"
         figure = f"CPU {format_pair(take_medians(*judged))} us, at {format_pair(take_medians('work', 'per_second'))} per s"
-    new, old = take_series(*judged)
-    floor_ratio = compute_ratio(new[::FLOOR_EVERY], floors) if floors else None
-    report(judge_ratio(f"{load.name}: {figure}", compute_ratio(new, old), load.ratio_max, floor_ratio))
-    for quantile, limit in load.latency_ms_max.items():
-        report(at_most(f"latency {quantile}", take_medians("latency_us", quantile)[0] / 1000, limit, "ms", 1))
+    report(at_most(f"{load.name}: {figure}", compute_ratio(*take_series(*judged)), load.ratio_max, digits=2))
     if load.peak_mib_max is not None:
         report(at_most("peak memory", peak_mib, load.peak_mib_max, "MiB"))
 
@@ -255,7 +189,7 @@ def measure_idle(options: Options, report: Report, count: int) -> None:
                   for own in pids]
         wakeups = [sum(count_wakeups(pid) - wakeups_before[pid] for pid in own) / count / seconds for own in pids]
     figure = f"per node and second: CPU {format_pair(cpu_us)} us, {format_pair(wakeups)} wake-ups"
-    report(judge_ratio(figure, cpu_us[0] / cpu_us[1], IDLE_RATIO_MAX) if count > 1
+    report(at_most(figure, cpu_us[0] / cpu_us[1], NO_WORSE_RATIO_MAX, digits=2) if count > 1
            else at_most(figure, wakeups[0], IDLE_WAKEUPS_MAX, "wake-ups", 1))
 
 
@@ -273,10 +207,6 @@ def list_runs(options: Options, arguments: argparse.Namespace) -> Iterator[tuple
     for count in (1, 3):
         if "idle" in parts and count in arguments.nodes:
             yield f"idle, {format_count(count, 'node')}", partial(measure_idle, options, count=count)
-    if "failover" in parts:
-        old_times_s: list[float] = []
-        yield "failover, older", partial(measure_failover, options, program=options.old, old_times_s=old_times_s)
-        yield "failover", partial(measure_failover, options, program=options.new, old_times_s=old_times_s)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -284,26 +214,25 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--nodes", nargs="+", type=int, default=[1, 3, 5, 9], metavar="N", help="sizes (default: 1 3 5 9)")
     parser.add_argument("--workers", nargs="+", type=int, default=[1, 2, 4], metavar="N",
                         help=f"values of {WORKERS_KEY} for share (default: 1 2 4)")
-    parser.add_argument("--sessions", type=int, default=1_000_000, help="durable sessions of failover (default: 1,000,000)")
     add_seconds(parser, 1.5)
     parser.add_argument("--rounds", type=int, default=3, help="loads per program where CPU time is compared (default: 3)")
     parser.add_argument("--deadline", type=int, default=900, metavar="SECONDS", help="time limit of each part (default: 900)")
     add_settings(parser, "a setting of the newer program")
     add_programs(parser, "ternmq", "ternbench")
     parser.add_argument("--old", metavar="PROGRAM", default=os.environ.get("TERNMQ_OLD"),
-                        help="the older ternmq (default: $TERNMQ_OLD, or tools/build-old builds 5b1fde3)")
+                        help="the older ternmq (default: $TERNMQ_OLD, or tools/build-old builds 69b7c18)")
 
 
 def run(arguments: argparse.Namespace) -> int:
-    numbers = (*arguments.nodes, *arguments.workers, arguments.sessions, arguments.seconds, arguments.rounds, arguments.deadline)
+    numbers = (*arguments.nodes, *arguments.workers, arguments.seconds, arguments.rounds, arguments.deadline)
     if min(numbers) <= 0:
-        raise UsageError("--nodes, --workers, --sessions, --seconds, --rounds and --deadline must be greater than 0")
+        raise UsageError("--nodes, --workers, --seconds, --rounds and --deadline must be greater than 0")
     require_programs(arguments, "ternmq", "ternbench")
     if set(arguments.only) != {"share"}:
         arguments.old = arguments.old or build_old_release()
         require_programs(arguments, "old")
     options = Options(Program(arguments.ternmq, dict(arguments.set)), Program(arguments.old, {}), arguments.ternbench,
-                      arguments.seconds, arguments.rounds, arguments.sessions)
+                      arguments.seconds, arguments.rounds)
     parts = [(name, arguments.deadline, measure) for name, measure in list_runs(options, arguments)]
     if not parts:
         raise UsageError("nothing to run; these parts need --nodes 1 or 3")

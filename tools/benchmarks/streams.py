@@ -1,12 +1,11 @@
 """Measures streams and work queues against their targets, and prints a Markdown table. It needs 7 minutes and 6 GB of disk.
 
-    tools/bench streams [--only PART...] [--scale 0.02] [--baseline PROGRAM]
+    tools/bench streams [--only PART...] [--scale 0.02]
 
   one-node     CPU time of append and replay, against a durable QoS 1 delivery and JetStream; other clients' p99 during replay
   three-nodes  The same CPU times with three replicas; the time to repair a replica
   queue        16 members on three nodes; redelivery after a member or its node is killed
   trimming     Table size and table writes while three times max_bytes pass through a stream of 1 GiB
-  no-stream    Instructions per message without a stream, against --baseline; needs Valgrind
   long         Memory and startup time with 50 million records
 
 deploy/docs/performance.md describes the method. The targets apply to --scale 1.
@@ -17,10 +16,8 @@ import argparse
 import concurrent.futures
 import contextlib
 import functools
-import os
 import shutil
 import statistics
-import subprocess
 import time
 from pathlib import Path
 from typing import Callable, Iterator, NamedTuple
@@ -30,7 +27,6 @@ from support.broker_process import wait_for  # type: ignore[import]
 
 from .harness import jetstream
 from .harness.errors import TARGET_MISSED, RunFailed, UsageError
-from .harness.instructions import count_instructions
 from .harness.nodes import MIB, Node, await_balance, call_api, list_pids, list_shards, measure_disk, poll, run_cluster
 from .harness.options import add_programs, require_programs
 from .harness.process import count_written_bytes, evict_from_page_cache, read_cpu_seconds
@@ -234,27 +230,6 @@ def measure_trimming(options: Options, report: Report) -> None:
         report(Row("tables after a purge and the next checkpoint", f"{measure_disk(node, 'tables') / MIB:.0f} MiB"))
 
 
-def read_version(program: str) -> str:
-    return subprocess.check_output([program, "--version"], text=True).partition("\n")[0]
-
-
-def compare_instructions(options: Options) -> Iterator[tuple[str, float, float]]:
-    """For each kind of message: its name, and its instructions in the baseline and in the measured program."""
-    cases = {"QoS 0": PAIRS, "durable QoS 1": DURABLE}
-    before, now = (count_instructions(program, options.ternbench, cases.values(), scale(options, 100_000))
-                   for program in (options.baseline, options.ternmq))
-    return zip(cases, before, now)
-
-
-def measure_without_stream(options: Options, report: Report) -> None:
-    if not options.baseline:
-        report(Row("instructions per message", "needs --baseline"))
-        return
-    version = read_version(options.baseline)
-    for name, before, now in compare_instructions(options):
-        report(at_most(f"instructions per {name} message; {before:,.0f} in {version}", now, round(1.01 * before)))
-
-
 def measure_restart(node: Node) -> tuple[float, float]:
     """Returns the seconds until it is ready, and its MiB when it is idle."""
     node.stop(deadline_s=DEADLINE_S)
@@ -288,7 +263,6 @@ PARTS: dict[str, Callable[[Options, Report], None]] = {
     "three-nodes": functools.partial(measure_log, 3),
     "queue": measure_queue,
     "trimming": measure_trimming,
-    "no-stream": measure_without_stream,
     "long": measure_long_stream,
 }
 
@@ -297,17 +271,13 @@ def add_part_arguments(parser: argparse.ArgumentParser, parts: list[str]) -> Non
     parser.add_argument("--only", nargs="+", choices=parts, default=parts, metavar="PART", help="parts to run")
     parser.add_argument("--scale", type=float, default=1, help="1: the full sizes; 0.02: a quick run")
     parser.add_argument("--deadline", type=int, default=PART_DEADLINE_S, metavar="SECONDS", help="time limit of each part")
-    parser.add_argument("--baseline", default=os.environ.get("TERNMQ_BASELINE"), metavar="PROGRAM",
-                        help="an earlier ternmq to compare with (default: $TERNMQ_BASELINE)")
     add_programs(parser, "ternmq", "ternbench")
 
 
 def check_part_options(options: Options) -> None:
     if not 0 < options.scale <= 1 or options.deadline < 1:
         raise UsageError("--scale must be above 0 and at most 1, and --deadline at least 1")
-    require_programs(options, "ternmq", "ternbench", *(["baseline"] if options.baseline else []))
-    if options.baseline and not shutil.which("valgrind"):
-        raise UsageError("--baseline needs valgrind, which is not installed")
+    require_programs(options, "ternmq", "ternbench")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -14,25 +14,33 @@ Exit code: 0 passed, 1 a run failed or missed a target, 2 usage error.
 """
 
 import argparse
+import base64
 import collections
 import concurrent.futures
 import contextlib
 import functools
+import hashlib
+import os
+import shutil
 import statistics
+import subprocess
 import time
 from typing import Any, Callable
 
 from support.broker_process import wait_for  # type: ignore[import]
 
-from . import memory, streams, users
+from . import memory, streams
 from .harness.client import Client
-from .harness.errors import TARGET_MISSED, RunFailed
+from .harness.errors import TARGET_MISSED, RunFailed, UsageError
+from .harness.instructions import count_instructions
 from .harness.nodes import Node, await_balance, call_api, list_pids, list_shards, poll, run_cluster, sum_metric
+from .harness.options import require_programs
 from .harness.process import sample_threads
 from .harness.report import Report, Row, at_most, duration, format_number, run_parts
 from .harness.ternbench import Result, run_ternbench
 from .streams import PROBE, Options, scale
 
+PASSWORD = "secret"
 BATCH = 500
 ROUNDS = 5
 IDLE_S = 3
@@ -42,6 +50,18 @@ RATE_QUOTAS = {"publish_rate": 10**9, "publish_bytes_rate": 1 << 40}  # enforced
 QUOTAS = {**RATE_QUOTAS, "max_connections": 10**6, "max_sessions": 10**7, "max_subscriptions": 10**7, "max_stored_bytes": 1 << 40}
 PAIRS = "one-to-one -c 32 -w 64 -b 64 --warmup 0.2 -s 1"
 LOOPS = {"a reactor": "ternmq_turn_seconds", "the shard thread": "ternmq_store_turn_seconds"}
+
+
+def make_name(number: int) -> str:
+    return f"device-{number:012}"
+
+
+def make_user(number: int) -> dict[str, Any]:
+    """The hash has one iteration, so that logins cost little."""
+    salt = hashlib.sha256(make_name(number).encode()).digest()[:12]
+    digest = hashlib.pbkdf2_hmac("sha512", PASSWORD.encode(), salt, 1)
+    password_hash = f"$7$1${base64.b64encode(salt).decode()}${base64.b64encode(digest).decode()}"
+    return {"name": make_name(number), "password_hash": password_hash}
 
 
 def import_rows(node: Node, path: str, field: str, count: int, make_row: Callable[[int], Any]) -> None:
@@ -55,7 +75,7 @@ def import_rows(node: Node, path: str, field: str, count: int, make_row: Callabl
 def import_users(node: Node, tenants: list[str]) -> None:
     """User number N belongs to tenants[N], or is global if that is empty."""
     import_rows(node, "accounts", "users", len(tenants),
-                lambda number: {**users.make_user(number), "roles": [], "tenant": tenants[number] or None})
+                lambda number: {**make_user(number), "tenant": tenants[number] or None})
 
 
 def count_sessions(node: Node) -> int:
@@ -72,7 +92,7 @@ def import_sessions(node: Node, tenants: list[str], count: int) -> None:
 
 
 def run_as_user(options: Options, nodes: list[Node], number: int, workload: str) -> Result:
-    return run_ternbench(options.ternbench, nodes, workload, "--user", users.make_name(number), "--password", users.PASSWORD)
+    return run_ternbench(options.ternbench, nodes, workload, "--user", make_name(number), "--password", PASSWORD)
 
 
 def compare(figure: str, value: float, base: float, limit: float, unit: str = "") -> Row:
@@ -84,8 +104,11 @@ def measure_without_tenant(options: Options, report: Report) -> None:
     if not options.baseline:
         report(Row("instructions and memory", "needs --baseline"))
         return
-    report(Row("baseline", streams.read_version(options.baseline)))
-    for name, before, now in streams.compare_instructions(options):
+    report(Row("baseline", subprocess.check_output([options.baseline, "--version"], text=True).partition("\n")[0]))
+    cases = {"QoS 0": streams.PAIRS, "durable QoS 1": streams.DURABLE}
+    counts = (count_instructions(program, options.ternbench, cases.values(), scale(options, 100_000))
+              for program in (options.ternmq, options.baseline))
+    for name, now, before in zip(cases, *counts):
         report(compare(f"instructions per {name} message, against the baseline", now, before, 1.01))
 
     def measure_connection(program: str) -> float:
@@ -120,8 +143,8 @@ def measure_idle_fleet(options: Options, count: int, tenant_count: int) -> tuple
         import_users(nodes[0], tenants)
         import_sessions(nodes[0], tenants, OFFLINE_PER_TENANT * count)
         for number in range(count):
-            name = users.make_name(number)
-            client = Client(nodes[number % len(nodes)].port, name, login=(name, users.PASSWORD))
+            name = make_name(number)
+            client = Client(nodes[number % len(nodes)].port, name, login=(name, PASSWORD))
             stack.callback(client.close)
             client.await_connack().send_publish("status", b"up", qos=0)
         poll(lambda: not sum_metric(nodes, "ternmq_young_rows_bytes"), 5)
@@ -217,10 +240,16 @@ PARTS: dict[str, Callable[[Options, Report], None]] = {
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     streams.add_part_arguments(parser, list(PARTS))
+    parser.add_argument("--baseline", default=os.environ.get("TERNMQ_BASELINE"), metavar="PROGRAM",
+                        help="an earlier ternmq to compare with (default: $TERNMQ_BASELINE)")
 
 
 def run(options: Options) -> int:
     streams.check_part_options(options)
+    if options.baseline:
+        require_programs(options, "baseline")
+        if not shutil.which("valgrind"):
+            raise UsageError("--baseline needs valgrind, which is not installed")
     if run_parts((name, options.deadline, functools.partial(PARTS[name], options)) for name in options.only):
         raise RunFailed(TARGET_MISSED + "see the rows that say MISSED")
     return 0

@@ -7,8 +7,6 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from support.rabbitmq import DEBIANS_PROGRAM  # type: ignore[import]
-
 from .errors import RunFailed, UsageError
 
 TOP = Path(__file__).resolve().parents[3]
@@ -25,11 +23,6 @@ def add_programs(parser: argparse.ArgumentParser, *names: str) -> None:
     for name in names:
         parser.add_argument(f"--{name}", type=make_absolute, default=str(BIN / name), metavar="PROGRAM",
                             help=f"default: build/release/bin/{name}")
-
-
-def add_rabbitmq(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--rabbitmq", type=make_absolute, default=shutil.which("rabbitmq-server") or DEBIANS_PROGRAM,
-                        metavar="PROGRAM", help="rabbitmq-server (default: from PATH or Debian's location)")
 
 
 def is_program(path: str | None) -> bool:
@@ -51,8 +44,8 @@ def require_mosquitto() -> None:
 
 
 def build_old_release() -> str:
-    """Returns the path of ternmq 0.7.7, to which the targets are ratios. It is built only once."""
-    built = subprocess.run([TOP / "tools/build-old", "5b1fde3"], stdout=subprocess.PIPE, text=True, check=False)
+    """Returns the path of the previous release, to which the targets are ratios. It is built only once."""
+    built = subprocess.run([TOP / "tools/build-old"], stdout=subprocess.PIPE, text=True, check=False)
     if built.returncode:
         raise UsageError("tools/build-old failed; name the older ternmq with --old")
     return built.stdout.strip()

@@ -1,4 +1,4 @@
-"""Rewrites the generated sections of performance.md, and the figures that other pages quote from its tables.
+"""Rewrites the generated sections and the charts of performance.md, and the figures that other pages quote from its tables.
 
 A section lies between `<!-- NAME: written by tools/bench all -->` and `<!-- end -->`, and a quoted figure between
 `<!--KEY-->` and `<!--/-->`. A figure must not begin a line, where Markdown would start an HTML block.
@@ -10,12 +10,19 @@ import re
 from pathlib import Path
 from typing import Callable, NamedTuple
 
+from .chart import draw_bars
 from .errors import RunFailed
 
 PAGE = "deploy/docs/performance.md"
 QUOTING_PAGES = ("README.md", "deploy/docs/sizing.md")
 NOT_MEASURED = "Not measured."
 QUOTE = re.compile(r"<!--([\w.]+)-->[^<\n]*<!--/-->")
+
+# Of the section "messages": by file name, the title and the column.
+CHARTS = {"performance-rate.svg": ("Deliveries per second (more is better)", "per s"),
+          "performance-cpu.svg": ("CPU time per delivery, in microseconds (less is better)", "CPU")}
+CHART_CASES = ("QoS 0", "QoS 1", "Durable QoS 1", "Durable QoS 2")
+CHART_SETUPS = ("Mosquitto", "one node", "three nodes")
 
 
 class Figure(NamedTuple):
@@ -66,8 +73,20 @@ def split_tables(text: str) -> list[list[str]]:
     return [lines[start:end] for start, end in itertools.pairwise([*starts, len(lines)]) if end - start > 2]
 
 
+def split_cells(line: str) -> list[str]:
+    return [cell.strip() for cell in re.split(r"(?<!\\)\|", line)[1:-1]]
+
+
+def remove_targets(table: list[str]) -> list[str]:
+    """Also removes the rows that only verify a run: they have exactly their target."""
+    if split_cells(table[0])[-2:] != ["target", ""]:
+        return table
+    rows = [cells for cells in map(split_cells, table[2:]) if cells[2] != cells[3]]
+    return ["| part | figure | measured |", "|---|---|---:|", *(f"| {' | '.join(cells[:3])} |" for cells in rows)]
+
+
 def extract_tables(output: str) -> str:
-    return "\n\n".join("\n".join(table) for table in split_tables(output))
+    return "\n\n".join("\n".join(remove_targets(table)) for table in split_tables(output))
 
 
 def find_section(page: str, name: str) -> re.Match[str]:
@@ -80,24 +99,37 @@ def find_section(page: str, name: str) -> re.Match[str]:
 
 def read_cell(page: str, figure: Figure) -> str:
     for table in split_tables(find_section(page, figure.section)[1]):
-        header, _, *rows = ([cell.strip() for cell in line.split("|")[1:-1]] for line in table)
+        header, _, *rows = map(split_cells, table)
         for row in rows:
             if row[0] == figure.row:
                 return dict(zip(header, row)).get(figure.column, "")
     return ""
 
 
+def read_number(page: str, figure: Figure) -> float:
+    """Returns 0 if it was not measured."""
+    cell = read_cell(page, figure).replace(",", "")
+    return float(cell) if re.fullmatch(r"\d+(\.\d+)?", cell) else 0
+
+
 def format_figure(page: str, figure: Figure) -> str:
     """Rounds to two significant digits."""
-    cell = read_cell(page, figure).replace(",", "")
-    if not re.fullmatch(r"\d+(\.\d+)?", cell) or not float(cell):
+    number = read_number(page, figure)
+    if not number:
         return "(not measured)"
-    value = float(f"{figure.convert(float(cell)):.2g}")
+    value = float(f"{figure.convert(number):.2g}")
     return f"{value:,.{max(0, 1 - math.floor(math.log10(value)))}f} {figure.unit}".strip()
 
 
 def quote_figures(text: str, page: str) -> str:
     return QUOTE.sub(lambda quote: f"<!--{quote[1]}-->{format_figure(page, FIGURES[quote[1]])}<!--/-->", text)
+
+
+def draw_charts(page: str) -> dict[str, str]:
+    """Returns the SVG text by path."""
+    return {f"deploy/docs/{name}": draw_bars(title, {
+        case: {setup: read_number(page, Figure("messages", case, f"{setup} {column}")) for setup in CHART_SETUPS}
+        for case in CHART_CASES}) for name, (title, column) in CHARTS.items()}
 
 
 def write_sections(top: Path, sections: dict[str, str]) -> None:
@@ -106,5 +138,7 @@ def write_sections(top: Path, sections: dict[str, str]) -> None:
         start, end = find_section(page, name).span(1)
         page = f"{page[:start]}\n{content}\n\n{page[end:]}"
     (top / PAGE).write_text(page)
+    for path, chart in draw_charts(page).items():
+        (top / path).write_text(chart)
     for path in QUOTING_PAGES:
         (top / path).write_text(quote_figures((top / path).read_text(), page))
