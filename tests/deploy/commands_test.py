@@ -132,8 +132,8 @@ class Readme(PageTest):
         machine.wait_until("! pgrep -x -r R,S,D ternmq")
 
     def test_commands_run_as_typed(self):
-        single, _, hello, cluster, public = self.take(
-            "README.md", "tools/run ", "tools/test ", "mosquitto_pub", "tools/run --cluster 3", "cat > ternmq.yaml")
+        single, hello, _, cluster, public = self.take(
+            "README.md", "tools/run ", "mosquitto_pub", "tools/test ", "tools/run --cluster 3", "cat > ternmq.yaml")
         machine = self.boot()
         connect([machine], "example.org")
 
