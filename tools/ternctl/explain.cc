@@ -55,7 +55,10 @@ std::string FormatClientHeading(const std::string& role, const Json& client) {
   const std::string user = client.value("user_name", "");
   if (id.empty()) return "\nUser " + Printable(user) + "\n";
   std::string state = client.value("state", "");
-  if (state == "absent") state = "not connected, no durable session";
+  if (state == "absent") {
+    const bool is_elsewhere = !client.value("found_in", Json::array()).empty();
+    state = is_elsewhere ? "not in this tenant" : "not connected, no durable session";
+  }
   if (client.contains("connection")) state += " to " + client["connection"].value("node", "");
   if (!user.empty()) state = "user " + user + "; " + state;
   return "\n" + role + " " + Printable(id + " (" + state + ")") + "\n";
