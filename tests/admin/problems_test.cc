@@ -289,6 +289,14 @@ class ClusterProblems : public ::testing::Test {
   ProblemLog log_;
 };
 
+TEST_F(ClusterProblems, TheNewShardOfASplitIsNotCountedBeforeItServes) {
+  overview_.set_shards(20);
+  under_replicated_ = 21;
+  CheckAfter(0);
+  ASSERT_THAT(CheckAfter(3600), ElementsAre("warning under_replicated "));
+  EXPECT_THAT(Read().problems(0).text(), testing::StartsWith("20 of 20 shards"));
+}
+
 TEST_F(ClusterProblems, ANodeIsDownUntilItServesAgainAndIsRememberedForADay) {
   EXPECT_THAT(CheckAfter(0), IsEmpty());
   SetState(2, "down");

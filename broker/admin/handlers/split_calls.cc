@@ -119,6 +119,8 @@ Outcome SplitShards(const Cluster& cluster, const v1::SplitShardsRequest& reques
       !outcome.done()) {
     return outcome;
   }
+  if (own.nodes(0).target_shards() > own.nodes(0).shards())
+    return {Kind::kConflict, CheckSplit(request, own)};
   const auto replies = cluster.CallAll(rpc::SplitShards, {});
   if (!replies.listing.done()) return replies.listing;
   if (!replies.down.empty()) {

@@ -155,6 +155,8 @@ ProblemCheck ProblemDetector::CheckCluster(const v1::GetOverviewResponse& overvi
   const auto add_shards = [&](const ProblemKind& kind, std::uint64_t count, const char* text,
                               std::int64_t grace_s) {
     if (count == 0) return;
+    // The placement already has the new shard of a split in progress.
+    count = std::min<std::uint64_t>(count, overview.shards());
     const std::string shards = std::to_string(count) + " of " + std::to_string(overview.shards());
     check.findings.push_back({MakeProblem(kind, {}, shards + text), grace_s});
   };

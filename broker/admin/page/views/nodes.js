@@ -95,7 +95,7 @@ function renderReplica (shard, node, silent) {
 }
 
 function shardBadge (shard) {
-  if (shard.split === 'splitting') return [' ', badge('warn', 'splitting')]
+  if (shard.split === 'splitting') return [' ', badge('warn', shard.leader ? 'splitting' : 'splitting, no leader')]
   return !shard.leader && [' ', badge('bad', 'no leader')]
 }
 
