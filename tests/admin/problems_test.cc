@@ -294,7 +294,7 @@ TEST_F(ClusterProblems, TheNewShardOfASplitIsNotCountedBeforeItServes) {
   under_replicated_ = 21;
   CheckAfter(0);
   ASSERT_THAT(CheckAfter(3600), ElementsAre("warning under_replicated "));
-  EXPECT_THAT(Read().problems(0).text(), testing::StartsWith("20 of 20 shards"));
+  EXPECT_THAT(Read().problems(0).message(), testing::StartsWith("20 of 20 shards"));
 }
 
 TEST_F(ClusterProblems, ANodeIsDownUntilItServesAgainAndIsRememberedForADay) {

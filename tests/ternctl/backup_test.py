@@ -7,6 +7,7 @@ import http.server
 import json
 import os
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -332,6 +333,34 @@ class Backup(OwnBrokerTest):
         for name, why in (("read", "write role"), ("wrong", "not in admin.token_file")):
             self.assertIn(why, self.ctl(broker, "--token-file", f"{self.file}.{name}", "backup", self.file, code=1))
             self.assertFalse(os.path.exists(self.file) or os.path.exists(self.file + ".part"))
+
+    def test_a_link_or_a_named_pipe_is_written_and_not_replaced(self):
+        broker = self.start()
+        self.queue(broker, "short", 3)
+        link, pipe = self.file + ".link", self.file + ".pipe"
+        os.symlink(os.path.basename(self.file), link)
+        self.ctl(broker, "backup", link)
+        self.assertTrue(os.path.islink(link))
+        os.mkfifo(pipe)
+        with open(os.open(pipe, os.O_RDONLY | os.O_NONBLOCK), "rb") as reader, open(self.file, "rb") as file:
+            self.ctl(broker, "backup", pipe)
+            self.assertEqual(reader.read().count(b"\n"), file.read().count(b"\n"))
+        self.assertFalse(os.path.isfile(pipe))
+        self.assertIn("Is a directory", self.ctl(broker, "backup", os.path.dirname(self.file) + "/", code=1))
+        self.assertIn("missing/x: No such file", self.ctl(broker, "backup", self.file + ".missing/x", code=1))
+
+    def test_a_running_backup_owns_its_name_and_leaves_nothing_when_it_is_stopped(self):
+        broker = self.start()
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            silent.settimeout(30)
+            first = subprocess.Popen([TERNCTL, "--endpoint", f"127.0.0.1:{silent.getsockname()[1]}", "backup", self.file])
+            self.addCleanup(first.kill)
+            with silent.accept()[0]:
+                self.assertIn("another backup is writing", self.ctl(broker, "backup", self.file, code=1))
+                self.assertTrue(os.path.exists(self.file + ".part"))
+                first.terminate()
+                self.assertEqual(first.wait(30), -signal.SIGTERM)
+        self.assertFalse(os.path.exists(self.file) or os.path.exists(self.file + ".part"))
 
     def test_everything_durable_is_there_again_in_a_broker_of_another_size(self):
         old = self.start({"cluster.shards": 16, "storage.queue_memory": 0, "storage.checkpoint_interval": "1s"})

@@ -1,10 +1,12 @@
 #include "tools/ternctl/backup_io.h"
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -23,11 +25,57 @@ std::runtime_error MakeFileError(const std::string& name) {
   return std::runtime_error(name + ": " + std::strerror(errno));
 }
 
-int CreatePrivateFile(const std::string& name) {
-  ::unlink(name.c_str());  // A leftover would keep its mode.
-  const int fd = ::open(name.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (fd < 0) throw MakeFileError(name);
+bool IsStdout(const std::string& name) {
+  struct stat named = {};
+  struct stat own = {};
+  return name == "-" || (::stat(name.c_str(), &named) == 0 && ::fstat(STDOUT_FILENO, &own) == 0 &&
+                         named.st_dev == own.st_dev && named.st_ino == own.st_ino);
+}
+
+// The last link may lead to a file that does not exist yet.
+std::string FollowLinks(std::filesystem::path path) {
+  while (std::filesystem::is_symlink(path))
+    path = path.parent_path() / std::filesystem::read_symlink(path);
+  return path;
+}
+
+// Only the holder of its lock writes, renames or deletes a partial file. Some file systems have no
+// locks, and a backup must work there too.
+void LockPart(int fd, const std::string& name) {
+  struct stat status = {};
+  if ((::flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) ||
+      (::fstat(fd, &status) == 0 && status.st_nlink == 0)) {
+    ::close(fd);
+    throw std::runtime_error(name + ": another backup is writing this file");
+  }
+}
+
+int CreatePart(const std::string& part_name, const std::string& name) {
+  // A leftover would keep its mode.
+  const int leftover = ::open(part_name.c_str(), O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+  if (leftover >= 0) LockPart(leftover, name);
+  if (leftover >= 0 || errno != ENOENT) ::unlink(part_name.c_str());
+  if (leftover >= 0) ::close(leftover);
+  const int fd = ::open(part_name.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (fd < 0) throw MakeFileError(errno == EEXIST ? part_name : name);
+  LockPart(fd, name);
   return fd;
+}
+
+const char* volatile part_to_delete = nullptr;
+
+void DeletePartAndExit(int signal) {
+  if (const char* const name = part_to_delete) ::unlink(name);
+  static_cast<void>(std::signal(signal, SIG_DFL));
+  static_cast<void>(std::raise(signal));
+}
+
+void DeleteOnSignals(const std::string& part_name) {
+  part_to_delete = part_name.c_str();
+  for (const int signal : {SIGHUP, SIGINT, SIGTERM}) {
+    if (std::signal(signal, SIG_IGN) != SIG_IGN)
+      static_cast<void>(std::signal(signal, DeletePartAndExit));
+  }
 }
 
 }  // namespace
@@ -52,21 +100,32 @@ std::fstream OpenScratchFile(const std::string& folder) {
 // ---- Output -----------------------------------------------------------------------------------
 
 BackupOutput::BackupOutput(const std::string& name)
-    : name_(name),
-      part_name_(is_stdout() ? "stdout" : name + ".part"),
+    : name_(name == "-" ? "stdout" : name),
+      is_stdout_(IsStdout(name)),
       codec_(MakeCompressor(name)),
       plain_(kBufferBytes),
-      encoded_(kBufferBytes),
-      fd_(is_stdout() ? STDOUT_FILENO : CreatePrivateFile(part_name_)) {
+      encoded_(kBufferBytes) {
   setp(plain_.data(), plain_.data() + plain_.size());
   stream_.exceptions(std::ios::badbit);
+  struct stat status = {};
+  if (is_stdout_) {
+    fd_ = ::dup(STDOUT_FILENO);
+  } else if (::stat(name.c_str(), &status) == 0 ? S_ISREG(status.st_mode) : errno == ENOENT) {
+    target_ = FollowLinks(name);
+    part_name_ = target_ + ".part";
+    fd_ = CreatePart(part_name_, name_);
+    DeleteOnSignals(part_name_);
+  } else {
+    fd_ = ::open(name.c_str(), O_WRONLY | O_CLOEXEC);
+  }
+  if (fd_ < 0) throw MakeFileError(name_);
 }
 
 BackupOutput::~BackupOutput() {
-  if (is_stdout()) return;
-  ::close(fd_);
+  part_to_delete = nullptr;
   // Half a backup is of no use, and may be what has filled the disk.
-  ::unlink(part_name_.c_str());
+  if (!part_name_.empty()) ::unlink(part_name_.c_str());
+  ::close(fd_);
 }
 
 bool BackupOutput::is_terminal() const {
@@ -74,15 +133,17 @@ bool BackupOutput::is_terminal() const {
 }
 
 std::string BackupOutput::GetScratchFolder() const {
-  if (is_stdout()) return GetTemporaryFolder();
-  return std::filesystem::absolute(name_).parent_path();
+  if (target_.empty()) return GetTemporaryFolder();
+  return std::filesystem::absolute(target_).parent_path();
 }
 
 void BackupOutput::Commit() {
   Flush(true);
-  if (is_stdout()) return;
-  if (::fsync(fd_) != 0) throw MakeFileError(part_name_);
-  if (std::rename(part_name_.c_str(), name_.c_str()) != 0) throw MakeFileError(name_);
+  if (target_.empty()) return;
+  if (::fsync(fd_) != 0) throw MakeFileError(name_);
+  part_to_delete = nullptr;
+  if (std::rename(part_name_.c_str(), target_.c_str()) != 0) throw MakeFileError(name_);
+  part_name_.clear();
 }
 
 BackupOutput::int_type BackupOutput::overflow(int_type next) {
@@ -97,7 +158,7 @@ void BackupOutput::Flush(bool is_last) {
     is_whole = codec_->Convert(input, room, is_last);
     for (std::span<const char> left(encoded_.data(), room.data()); !left.empty();) {
       const ssize_t written = ::write(fd_, left.data(), left.size());
-      if (written < 0 && errno != EINTR) throw MakeFileError(part_name_);
+      if (written < 0 && errno != EINTR) throw MakeFileError(name_);
       if (written > 0) left = left.subspan(static_cast<std::size_t>(written));
     }
   }

@@ -19,7 +19,8 @@ namespace tern::ctl {
 // A file without a name. If none can be created, it is not open, and errno says why.
 [[nodiscard]] std::fstream OpenScratchFile(const std::string& folder);
 
-// The file appears under its name with Commit(). Only its owner may read it.
+// The file appears under its name with Commit(). Only its owner may read it. A pipe or a device
+// is written directly. At most one instance exists at a time.
 class BackupOutput final : private std::streambuf {
  public:
   explicit BackupOutput(const std::string& name);
@@ -28,7 +29,7 @@ class BackupOutput final : private std::streambuf {
   BackupOutput& operator=(const BackupOutput&) = delete;
 
   [[nodiscard]] std::ostream& stream() { return stream_; }
-  [[nodiscard]] bool is_stdout() const { return name_ == "-"; }
+  [[nodiscard]] bool is_stdout() const { return is_stdout_; }
   [[nodiscard]] bool is_terminal() const;
   [[nodiscard]] std::string GetScratchFolder() const;
   void Commit();
@@ -38,12 +39,14 @@ class BackupOutput final : private std::streambuf {
   void Flush(bool is_last);
 
   const std::string name_;
-  const std::string part_name_;
+  const bool is_stdout_;
+  std::string target_;     // behind all symbolic links; empty for a pipe or a device
+  std::string part_name_;  // empty if there is nothing to delete
   const std::unique_ptr<Codec> codec_;
   std::vector<char> plain_;
   std::vector<char> encoded_;
   std::ostream stream_{this};
-  int fd_;
+  int fd_ = -1;
 };
 
 class BackupInput final : private std::streambuf {
