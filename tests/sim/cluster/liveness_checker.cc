@@ -24,6 +24,10 @@ constexpr LivenessTerms kAfterFailure{10 * kSecond, 4 * kSecond, 2 * kSecond, 8}
 // A link may stay in use with a round trip of a second, and a canary needs several.
 constexpr LivenessTerms kAfterDegradation{30 * kSecond, 12 * kSecond, 5 * kSecond, 1500};
 
+// A split goes on while faults last, and pauses one shard at a time. A canary may meet one such
+// pause, but not one after the other.
+constexpr Micros kSplitPause = 2 * kSecond;
+
 // A link with shorter pauses stays in use too.
 constexpr Micros kToleratedPause = 2 * kSecond;
 
@@ -201,6 +205,7 @@ std::string LivenessChecker::RunCanaries(const LastingFaults& faults) {
     return std::to_string((time - start) / kMillisecond) + " ms after the faults began";
   };
   std::vector<bool> was_faulty(faults.links.size());
+  Micros splitting_at = 0;
   std::vector<Watch> watches(options().each.streams.revision != 0 ? 2 * count() : count());
   for (std::size_t number = 0; number < watches.size(); ++number) {
     watches[number].is_worker = number >= count();
@@ -220,8 +225,11 @@ std::string LivenessChecker::RunCanaries(const LastingFaults& faults) {
       Watch& watch = watches[number];
       TurnCanary(place, watch, terms.payload_bytes);
       is_any_ready = is_any_ready || IsReady(place);
+      if (IsReady(place) && At(place)->store().target_shards() > At(place)->store().shards())
+        splitting_at = now_;
+      const Micros patience = terms.patience + (splitting_at >= watch.since ? kSplitPause : 0);
       // A job takes as long again after its publish.
-      if (!is_due || now_ <= watch.since + terms.patience * (watch.is_worker ? 2 : 1)) continue;
+      if (!is_due || now_ <= watch.since + patience * (watch.is_worker ? 2 : 1)) continue;
       return NameOf(place) + " is ready, but owes a " +
              (watch.canary ? watch.canary->NameAwaited() : "CONNACK") + " since " +
              format_time(watch.since);
