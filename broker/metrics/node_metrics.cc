@@ -259,7 +259,7 @@ void AddShardLoop(Metrics& metrics, replica::ShardLoop& loop) {
   metrics.AddGauge("ternmq_group_commit_held_acknowledgements",
                    "Acknowledgements of subscribers that wait for the next group commit.", {},
                    loop.group_commit().held_acknowledgements());
-  for (const replica::ShardView& shard : loop.view().own())
+  for (const replica::ShardView& shard : loop.view().all())
     AddStoreCounters(metrics, shard.counters());
   metrics.AddGauge("ternmq_store_inbox_tasks",
                    "Batches of requests and other tasks that wait for a shard thread.", {},

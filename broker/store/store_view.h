@@ -24,6 +24,8 @@ class StoreView {
   void SetShards(std::uint32_t count) { count_ = count; }
 
   [[nodiscard]] const life::ShardRange& range() const { return range_; }
+  // With those that a split has yet to create.
+  [[nodiscard]] std::span<const ShardView> all() const { return shards_; }
   // Those of range() that exist, and their numbers.
   [[nodiscard]] std::span<const ShardView> own() const {
     return std::span(shards_).first(range_.Count(shards()));

@@ -77,7 +77,8 @@ class Split(OwnBrokerTest):
             with RawClient(node.port, client_id="stays", **DURABLE) as stays:
                 self.split(node)
                 await_shards([node], shards)
-                stays.disconnect(props={"session_expiry_interval": 0})
+                wait_for(lambda: node.metric("ternmq_queued_messages") == DEVICES, "the new shards in the metrics")
+                stays.disconnect(0, props={"session_expiry_interval": 0})
         self.assertGreater(sum(row["sessions"] for row in list_shards(node)[6:]), DEVICES / 3)
         self.expect(run_ternctl(node, "cluster", "split", "--yes"), 1, "already has the 12 shards")
         for count, stale in enumerate((48, 3), 1):
