@@ -42,12 +42,12 @@ const CallTable& FakeCalls::Table() {
   AddUnavailable(table, rpc::KickClient, rpc::ListMembers, rpc::DrainMember, rpc::ResumeMember,
                  rpc::RemoveMember, rpc::ExportSession, rpc::ExportShard, rpc::ImportSessions,
                  rpc::ExportRetained, rpc::ImportRetained, rpc::ExportWills, rpc::ImportWills,
-                 rpc::ListShards, rpc::GetClusterStatus, rpc::ListSessions, rpc::GetSession,
-                 rpc::ListQueuedMessages, rpc::SkipSessionMessage, rpc::DeleteSession,
-                 rpc::ListSubscriptions, rpc::ListRetained, rpc::GetRetained, rpc::DeleteRetained,
-                 rpc::PurgeRetained, rpc::ListHooks, rpc::ListBridges, rpc::GetBridge,
-                 rpc::SkipBridgeMessage, rpc::DeleteBridge, rpc::GetConfig, rpc::ReloadConfig,
-                 rpc::StartTrace, rpc::ReadTrace, rpc::StopTrace);
+                 rpc::ListShards, rpc::SplitShards, rpc::GetClusterStatus, rpc::ListSessions,
+                 rpc::GetSession, rpc::ListQueuedMessages, rpc::SkipSessionMessage,
+                 rpc::DeleteSession, rpc::ListSubscriptions, rpc::ListRetained, rpc::GetRetained,
+                 rpc::DeleteRetained, rpc::PurgeRetained, rpc::ListHooks, rpc::ListBridges,
+                 rpc::GetBridge, rpc::SkipBridgeMessage, rpc::DeleteBridge, rpc::GetConfig,
+                 rpc::ReloadConfig, rpc::StartTrace, rpc::ReadTrace, rpc::StopTrace);
   return table;
 }
 

@@ -37,6 +37,7 @@ SHARDS = 3
 # The outcomes that cannot occur, as (call, number of nodes, outcome), with the reason.
 NOT_COVERED = {(name, 1, "success"): "A standalone node has no members, and answers 409."
                for name in ("ListMembers", "DrainMember", "ResumeMember", "RemoveMember")}
+NOT_COVERED |= {("SplitShards", count, "success"): "It needs a restart; see split_test.py." for count in (1, 3)}
 
 # For the calls that match a pattern, the fields whose values vary between two runs of one program. A name stands for the end
 # of a field's path. The field's presence and type are still compared.

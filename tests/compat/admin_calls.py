@@ -153,6 +153,7 @@ def read_cluster(api):
         api.settled(name)
     api.settled("GetTenant", name="acme")
     api.fails("GetHistory", duration_s=-1)
+    api.fails("SplitShards")
     api.ok("GetRebalance")
     api.fails("StartRebalance", rate=10_001)
     api.ok("StartRebalance")

@@ -96,7 +96,8 @@ class Upgrade(Faults):
         """Kills one node after the other until all have so many shards."""
         self.stage = f"the split into {shards} shards"
         first = self.cluster.nodes[0].process
-        yield from self._until(lambda: ask(first, "POST", "/cluster/split", {"confirm": True})[0] == 200, "the split to begin", 5 * POLL_S)
+        yield from self._until(lambda: ask(first, "POST", "/cluster/split", {"confirm": True})[0] == 200,
+                               "the split to begin", 5 * POLL_S)
         deadline = self.world.now() + SPLIT_S * shards
         while min(self._read_metric("ternmq_shards")) < shards:
             if self.world.now() > deadline:

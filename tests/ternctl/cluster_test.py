@@ -206,7 +206,7 @@ class Tables(unittest.TestCase):
         self.assertEqual(show("members"), ["NODE ADDRESS STATE DUTY KEEPS INCARNATION LEADS ROLE ZONE MODE REPLICAS LEADER",
                                            "a h:1 up full yes 2 no server z active yes no",
                                            "a h:1 up draining yes 2 yes server z draining yes yes"])
-        self.assertEqual(show("shards"), ["SHARD GROUP LEADER COPIES SESSIONS QUEUED RETAINED LOG_BYTES VOTERS",
+        self.assertEqual(show("shards"), ["SHARD GROUP LEADER COPIES SESSIONS QUEUED RETAINED LOG_BYTES VOTERS SPLIT",
                                           "0 a, b (learner), c 7 2"])
         self.assertEqual(show("overview")[-2:],
                          ["NODE STATE VERSION CLIENTS REPLICAS LEADS CPU MEMORY_MIB DISK_FREE_GIB SHARDS_LED",
