@@ -66,10 +66,23 @@ TEST(OnceFound, AShardWhoseReplicasAreAllDrainedKeepsALeader) {
       });
     };
     s.Run(3 * kSecond);
-    for (Scene::Place node = 0; node < 3; ++node) s.SetMode(node, directory::Node::Duty::kDraining);
+    for (Scene::Place node = 0; node < 3; ++node) {
+      s.SetMode(node, directory::Node::Duty::kDraining);
+      s.Until("the node is drained", [&] { return s.IsDrained(node); });
+    }
     expect_leader(0);
     s.SetMode(2, directory::Node::Duty::kFull);
     expect_leader(2);
+  });
+}
+
+TEST(OnceFound, NodesThatAskToLeaveAtOnceDoNotAllLeave) {
+  ExpectHarmless([](Scene& s) {
+    s.Run(3 * kSecond);
+    for (Scene::Place node = 0; node < 3; ++node) s.SetMode(node, directory::Node::Duty::kLeaving);
+    s.Run(kSecond);
+    s.Promise("G1", "a node stays",
+              [&] { return !s.IsDrained(0) || !s.IsDrained(1) || !s.IsDrained(2); });
   });
 }
 

@@ -107,6 +107,10 @@ class Scene final : private Nodes {
   void SetMode(Place node, directory::Node::Duty mode) {
     Expect(At(node)->SetMode(NameOf(node), mode).empty(), "the mode is accepted");
   }
+  // Also if it is leaving or gone.
+  [[nodiscard]] bool IsDrained(Place node) const {
+    return At(node) == nullptr || At(node)->draining();
+  }
   void Pause(Place node) { Nodes::Pause(node, kUntilResumed); }
   void Resume(Place node) { Nodes::Resume(node); }
   // See Node::LoseQueueOf().
