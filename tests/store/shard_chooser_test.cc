@@ -58,7 +58,7 @@ TEST(ShardMap, EachSplitMovesHalfOfItsParentsClientsAndNoOthers) {
         ASSERT_EQ(map.GetAncestor(after, child), before);
         if (before == directory::GetParent(bootstrap, child)) ++halves.at(after == child ? 1 : 0);
       }
-      EXPECT_NEAR(halves[0], halves[1], (halves[0] + halves[1]) / 5);
+      EXPECT_NEAR(halves[0], halves[1], (halves[0] + halves[1]) / 5.0);
     }
     EXPECT_EQ(map.ShardOfClient("c", bootstrap), ShardOf("c", bootstrap));
   }

@@ -50,7 +50,7 @@ class RetainedOrder : public testing::Test {
     return rig_.retained_versions.at(1);
   }
   void DeliverCopy(std::string_view payload, const RetainedVersion& version) {
-    led().PublishUnmatched(MakeRetainedWrite(payload), {{}, 0, false, version});
+    led().PublishUnmatched(MakeRetainedWrite(payload), {{}, 0, false, 0, version});
     led().Settle();
   }
   ConnectionHandle Connect(std::string_view id) {
