@@ -67,7 +67,7 @@ struct Node {
   Node(peer::SimulatedNet& net, std::uint32_t number, std::uint32_t shards)
       : name("tern-" + std::to_string(number)),
         index(epochs),
-        table(index, shards, kSlice),
+        table(index, {shards}, kSlice),
         reactor_loop(number * kReactorsPerNode, "reactor", {}),
         publisher(LedHere(), index, routing::SharedStrategy::kRoundRobin, 1, outbox, counters) {
     outbox.AddReactor(reactor_loop, reactors);
