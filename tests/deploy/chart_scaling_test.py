@@ -3,13 +3,16 @@
 Stand-ins for `getent` and `ternctl` replace the cluster's DNS. kubernetes_test.py does the same in a real Kubernetes.
 """
 
+import contextlib
 import json
 import os
 import pathlib
 import shutil
+import ssl
 import subprocess
 import tempfile
 import unittest
+import urllib.request
 
 from helm_test import SLOWNESS, TERNCTL, main, manifests, of_kind, variables, yaml
 from harness import needs, wait_for
@@ -65,6 +68,14 @@ class Scaling(unittest.TestCase):
             [TERNCTL, "--endpoint", f"{pod.address}:{ADMIN}", "--ca-file", self.folder / "admin-tls/ca.crt", "--tls-server-name",
              f"{HEADLESS}.iot.svc", "--token-file", "/dev/stdin", "--output", "json", *arguments],
             input=TOKEN, capture_output=True, text=True, timeout=60 * SLOWNESS, check=False)
+
+    def is_ready(self, pod):
+        context = ssl.create_default_context(cafile=self.folder / "admin-tls/ca.crt")
+        context.check_hostname = False
+        url = f"https://{pod.address}:{ADMIN}/readyz"
+        with contextlib.suppress(OSError), urllib.request.urlopen(url, timeout=2, context=context):
+            return True
+        return False
 
     def await_members(self, pod, expected):
         def has_them():
@@ -122,7 +133,7 @@ class Scaling(unittest.TestCase):
             pods[pods.index(pod)] = pod = self.create_pod(pod.name, make_values(8))
             (self.folder / "volume").rename(pod.home / "data")
             pod.start()
-            wait_for(pod.answers, f"{pod.name} to be ready", 60, 0.1)
+            wait_for(lambda: self.is_ready(pod), f"{pod.name} to be ready", 60, 0.1)
         wait_for(lambda: self.run_ternctl(pods[0], "cluster", "split", "--yes").returncode == 0, "the split to begin", 30, 0.5)
         wait_for(lambda: count_shards() == 8, "8 shards", 60, 0.2)
         load.goes_on()
