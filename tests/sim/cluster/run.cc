@@ -119,8 +119,10 @@ class World final : public RetentionRun {
     for (const Micros end = now_ + kSplitsMax; now_ < end && !HasSplitAll(); Step())
       MaybeOrderSplit();
     SettleBridge();
+    const bool had_probation = HasLinkOnProbation();
     Drain(kQuiet);
-    if (HasLinkOnProbation()) {
+    // A probation that has only just ended has left its node no time to rejoin.
+    if (HasLinkOnProbation() || (had_probation && HasNodeOutOfService())) {
       for (const Micros end = now_ + kProbationMax; now_ < end && HasLinkOnProbation();) Step();
       Drain(kQuiet);
     }
@@ -229,6 +231,13 @@ class World final : public RetentionRun {
     for (std::size_t place = 0; place < count(); ++place) {
       if (At(place) != nullptr && At(place)->member().view().connectivity.bad_links.any())
         return true;
+    }
+    return false;
+  }
+
+  [[nodiscard]] bool HasNodeOutOfService() const {
+    for (std::size_t place = 0; place < count(); ++place) {
+      if (At(place) != nullptr && !At(place)->serves()) return true;
     }
     return false;
   }
