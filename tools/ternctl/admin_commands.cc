@@ -65,8 +65,9 @@ std::string CountVoters(const Json& copies) {
 }
 
 std::string FormatSplit(const Json& answer) {
-  const std::string change =
-      Shown(answer.at("shards")) + " shards into " + Shown(answer.at("target_shards"));
+  const std::string shards = Shown(answer.at("shards"));
+  const std::string change = shards + (shards == "1" ? " shard into " : " shards into ") +
+                             Shown(answer.at("target_shards"));
   if (answer.value("started", false))
     return "splitting " + change + "; ternctl cluster shards shows the progress\n";
   const auto mib = [](const Json& node, const char* field) {

@@ -14,10 +14,13 @@ namespace {
 namespace v1 = ternmq::admin::v1;
 using Kind = Outcome::Kind;
 
-// What a replica keeps in memory, with a margin; see sizing.md.
+// What a split adds to a replica's memory, measured and with a margin. Half of the shard is in
+// memory twice, and the moved rows pass through a checkpoint, an import and their deletion.
+constexpr std::uint64_t kSplitMemoryBytes = std::uint64_t{12} << 20U;
 constexpr std::uint64_t kSessionMemoryBytes = 1024;
 constexpr std::uint64_t kSubscriptionMemoryBytes = 256;
-constexpr std::uint64_t kQueuedMemoryBytes = 64;
+constexpr std::uint64_t kFilterCopies = 3;
+constexpr std::uint64_t kQueuedMemoryBytes = 32;
 
 struct ShardSize {
   std::uint64_t sessions = 0;
@@ -28,7 +31,8 @@ struct ShardSize {
 ShardSize MeasureShard(replica::ShardLoop& loop, std::uint32_t number) {
   const replica::Shard& shard = loop.view().shard(number);
   const replica::ShardTotals& totals = shard.totals();
-  ShardSize size{totals.sessions, totals.sessions * kSessionMemoryBytes +
+  ShardSize size{totals.sessions, kSplitMemoryBytes + totals.sessions * kSessionMemoryBytes +
+                                      totals.filter_bytes * kFilterCopies +
                                       totals.subscriptions * kSubscriptionMemoryBytes +
                                       totals.queued * kQueuedMemoryBytes};
   for (const auto& [key, log] : shard.streams().logs()) size.stream_bytes += log.GetBytes();
@@ -62,8 +66,8 @@ class NodeSplitter {
   }
 
  private:
-  // Half of one shard is in memory twice. On disk, the rows that have moved stay until RocksDB has
-  // compacted them, which may be after the last split.
+  // The shards split one at a time, so the largest decides the memory. On disk, the rows that have
+  // moved stay until RocksDB has compacted them, which may be after the last split.
   Outcome Estimate(v1::SplitNode& row) const {
     const auto sizes = AskPerShard(node_.store(), &MeasureShard);
     if (!sizes) return TooSlow();
@@ -72,7 +76,7 @@ class NodeSplitter {
       table_bytes -= std::min(table_bytes, size.stream_bytes);
       row.set_largest_shard(
           std::max(row.largest_shard(), static_cast<std::uint32_t>(size.sessions)));
-      row.set_memory_needed_bytes(std::max(row.memory_needed_bytes(), size.memory_bytes / 2));
+      row.set_memory_needed_bytes(std::max(row.memory_needed_bytes(), size.memory_bytes));
     }
     row.set_disk_needed_bytes(table_bytes / 2);
     row.set_memory_spare_bytes(memory_.GetSpareBytes());

@@ -322,6 +322,7 @@ void SessionRecords::ClearSession(SessionRecord& record) {
   using table::Table;
   young_.tenants.AddText(record.client_id, -tenancy::WeighText(record.client_id.size()));
   for (const auto& [text, subscription] : record.subscriptions) {
+    young_.totals.filter_bytes -= text.size();
     young_.tenants.AddText(record.client_id, -tenancy::WeighFilter(text));
     if (!subscription.row.in_tables()) continue;
     young_.Delete(Table::kSubscriptions, table::SubscriptionKey(NumberOf(record), text));

@@ -174,6 +174,7 @@ Status SessionRecords::LoadSubscription(std::string_view key, std::string_view v
   subscription.row.Loaded();
   record->subscriptions.Insert(key.substr(kNumberBytes), subscription);
   ++young_.totals.subscriptions;
+  young_.totals.filter_bytes += key.size() - kNumberBytes;
   young_.tenants.AddSubscriptions(record->queue.tenant(), 1);
   young_.tenants.AddText(record->client_id, tenancy::WeighFilter(key.substr(kNumberBytes)));
   return {};

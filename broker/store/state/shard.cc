@@ -156,6 +156,7 @@ void Shard::Do(const SubscribeEntry& subscribe) {
     } else {
       record->subscriptions.Insert(item.filter, KeptSubscription{item.options, {}});
       ++young_.totals.subscriptions;
+      young_.totals.filter_bytes += item.filter.size();
       young_.tenants.AddSubscriptions(record->queue.tenant(), 1);
       young_.tenants.AddText(record->client_id, tenancy::WeighFilter(item.filter));
     }
@@ -203,6 +204,7 @@ void Shard::Do(const UnsubscribeEntry& unsubscribe) {
       record->subscriptions.Erase(filter);
       streams_.ErasePositions(record->id, filter);
       --young_.totals.subscriptions;
+      young_.totals.filter_bytes -= filter.size();
       young_.tenants.AddSubscriptions(record->queue.tenant(), -1);
       young_.tenants.AddText(record->client_id, -tenancy::WeighFilter(filter));
     }

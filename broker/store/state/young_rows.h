@@ -19,6 +19,7 @@ namespace tern::replica {
 struct ShardTotals {
   std::uint64_t sessions = 0;
   std::uint64_t subscriptions = 0;
+  std::uint64_t filter_bytes = 0;  // of the subscriptions
   std::uint64_t queued = 0;        // messages that sessions are owed
   std::uint64_t expiring = 0;      // those of them that have an expiry
   std::uint64_t packed = 0;        // those of them whose index entry is packed (MessageList)

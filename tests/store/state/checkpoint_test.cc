@@ -147,6 +147,7 @@ class Life {
     ASSERT_EQ(shard_->totals().queued, straight_.totals().queued);
     ASSERT_EQ(shard_->totals().queued_bytes, straight_.totals().queued_bytes);
     ASSERT_EQ(shard_->totals().subscriptions, straight_.totals().subscriptions);
+    ASSERT_EQ(shard_->totals().filter_bytes, straight_.totals().filter_bytes);
     ASSERT_EQ(shard_->totals().sessions, straight_.totals().sessions);
     ASSERT_EQ(shard_->retained().bytes(), straight_.retained().bytes());
   }
