@@ -36,7 +36,8 @@ TEST_F(SplitCheck, AcceptsADoublingOnEveryNode) {
 
 TEST_F(SplitCheck, RefusesAnyOtherSetting) {
   second().set_configured_shards(64);
-  EXPECT_THAT(Check(), HasSubstr("32 on a, 64 on b; set it to 32"));
+  EXPECT_THAT(Check(), HasSubstr("32 on a, 64 on b; to split them, set it to 32"));
+  EXPECT_THAT(Check(), HasSubstr("to keep them, set it to 16"));
   second().set_shards(1024);
   EXPECT_THAT(Check(), HasSubstr("at most 1024 shards"));
 }

@@ -37,7 +37,8 @@ std::string CheckSettings(const v1::SplitShardsResponse& plan) {
         absl::StrAppend(out, node.configured_shards(), " on ", node.node());
       });
   return absl::StrCat("a split doubles the cluster's ", plan.shards(),
-                      " shards, but cluster.shards is ", settings, "; ", remedy);
+                      " shards, but cluster.shards is ", settings, "; to split them, ", remedy,
+                      "; to keep them, set it to ", plan.shards());
 }
 
 }  // namespace
