@@ -50,8 +50,10 @@ TEST_F(SplitCheck, SaysWhenTheConfiguredNumberIsReached) {
 TEST_F(SplitCheck, RefusesWhatANodeCannotHold) {
   second().set_disk_spare_bytes(0);
   EXPECT_THAT(Check(), HasSubstr("node b needs 1 MiB of disk space"));
-  second().set_memory_needed_bytes(101 << 20);
-  EXPECT_THAT(Check(), HasSubstr("of memory for the split, and has 100 MiB to spare"));
+  plan.mutable_nodes(0)->set_memory_needed_bytes(140 << 20);
+  EXPECT_THAT(Check(), HasSubstr("node a needs 141 MiB of memory for the split, and has 100 MiB to "
+                                 "spare; raise its node.memory by at least 51 MiB"));
+  EXPECT_THAT(Check(), HasSubstr("node b needs 1 MiB of disk space"));
 }
 
 }  // namespace

@@ -102,15 +102,22 @@ class Split(OwnBrokerTest):
         await_shards([node], 8)
         self.check(node)
 
-    def test_the_memory_estimate_covers_long_filters(self):
+    def test_the_memory_estimate_covers_long_filters_and_backlogs(self):
         node = self.start({"cluster.shards": 1})
         for number in range(300):
             with RawClient(node.port, client_id=f"dev{number}", **DURABLE) as device:
-                device.subscribe(*(os.urandom(1000).hex() for _ in range(20)), qos=1)
+                device.subscribe("all", *(os.urandom(1000).hex() for _ in range(20)), qos=1)
         restart(node, 2)
-        self.expect(plan := run_ternctl(node, "cluster", "split"), 0, "would split 1 shard into 2")
-        needed_mib = int(plan.stdout.splitlines()[1].split()[2])
-        self.assertGreater(needed_mib, 3 * 300 * 20 * 2000 >> 20)
+
+        def estimate_mib():
+            self.expect(plan := run_ternctl(node, "cluster", "split"), 0, "would split 1 shard into 2")
+            return int(plan.stdout.splitlines()[1].split()[2])
+
+        self.assertGreater(without_backlog := estimate_mib(), 3 * 300 * 20 * 2000 >> 20)
+        with RawClient(node.port, deadline_s=60) as publisher:
+            for _ in range(200):
+                publisher.publish_acked("all", b"x")
+        self.assertGreater(estimate_mib() - without_backlog, 80 * 300 * 200 >> 20)
 
     def test_a_cluster_refuses_until_it_is_ready_and_then_grows(self):
         with Cluster(3, {"cluster.shards": 4, "node.workers": 2}) as nodes:

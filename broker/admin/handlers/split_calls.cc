@@ -20,7 +20,8 @@ constexpr std::uint64_t kSplitMemoryBytes = std::uint64_t{12} << 20U;
 constexpr std::uint64_t kSessionMemoryBytes = 1024;
 constexpr std::uint64_t kSubscriptionMemoryBytes = 256;
 constexpr std::uint64_t kFilterCopies = 3;
-constexpr std::uint64_t kQueuedMemoryBytes = 32;
+constexpr std::uint64_t kQueuedMemoryBytes = 112;
+constexpr std::uint64_t kNewShardMemoryBytes = std::uint64_t{320} << 10U;  // stays after the split
 
 struct ShardSize {
   std::uint64_t sessions = 0;
@@ -78,6 +79,7 @@ class NodeSplitter {
           std::max(row.largest_shard(), static_cast<std::uint32_t>(size.sessions)));
       row.set_memory_needed_bytes(std::max(row.memory_needed_bytes(), size.memory_bytes));
     }
+    row.set_memory_needed_bytes(row.memory_needed_bytes() + sizes->size() * kNewShardMemoryBytes);
     row.set_disk_needed_bytes(table_bytes / 2);
     row.set_memory_spare_bytes(memory_.GetSpareBytes());
     std::error_code error;

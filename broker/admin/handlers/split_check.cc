@@ -1,6 +1,7 @@
 #include "broker/admin/handlers/split_check.h"
 
 #include <algorithm>
+#include <vector>
 
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
@@ -11,13 +12,24 @@ namespace {
 
 namespace v1 = ternmq::admin::v1;
 
-std::string CheckRoom(const v1::SplitNode& node, std::string_view resource, std::uint64_t needed,
-                      std::uint64_t spare, std::string_view remedy) {
-  constexpr std::uint64_t kMiB = std::uint64_t{1} << 20U;
-  if (spare != 0 && needed <= spare) return {};
-  return absl::StrCat("node ", node.node(), " needs ", needed / kMiB + 1, " MiB of ",
-                      std::string(resource), " for the split, and has ", spare / kMiB,
-                      " MiB to spare; ", std::string(remedy));
+constexpr std::uint64_t kMiB = std::uint64_t{1} << 20U;
+
+void CheckRoom(const v1::SplitNode& node, std::vector<std::string>& shortages) {
+  const auto check = [&](std::string_view resource, std::uint64_t needed, std::uint64_t spare,
+                         const std::string& remedy) {
+    if (spare != 0 && needed <= spare) return;
+    shortages.push_back(absl::StrCat("node ", node.node(), " needs ", needed / kMiB + 1, " MiB of ",
+                                     std::string(resource), " for the split, and has ",
+                                     spare / kMiB, " MiB to spare; ", remedy));
+  };
+  const std::uint64_t needed = node.memory_needed_bytes();
+  const std::uint64_t missing = needed - std::min(needed, node.memory_spare_bytes());
+  // Only four fifths of the budget count as spare, because publishers are slowed down above that.
+  check("memory", needed, node.memory_spare_bytes(),
+        absl::StrCat("raise its node.memory by at least ", missing * 5 / 4 / kMiB + 1,
+                     " MiB, which needs only a reload"));
+  check("disk space", node.disk_needed_bytes(), node.disk_spare_bytes(),
+        "free some, or enlarge the disk");
 }
 
 std::string CheckSettings(const v1::SplitShardsResponse& plan) {
@@ -58,18 +70,10 @@ std::string CheckSplit(const v1::SplitShardsRequest& request, v1::SplitShardsRes
     return absl::StrCat("a cluster has at most ", directory::kShardsMax, " shards, so its ",
                         plan.shards(), " cannot be doubled");
   }
-  std::string obstacle = CheckSettings(plan);
-  for (const v1::SplitNode& node : plan.nodes()) {
-    if (obstacle.empty()) {
-      obstacle = CheckRoom(node, "memory", node.memory_needed_bytes(), node.memory_spare_bytes(),
-                           "raise node.memory");
-    }
-    if (obstacle.empty()) {
-      obstacle = CheckRoom(node, "disk space", node.disk_needed_bytes(), node.disk_spare_bytes(),
-                           "free some, or enlarge the disk");
-    }
-  }
-  return obstacle;
+  if (std::string obstacle = CheckSettings(plan); !obstacle.empty()) return obstacle;
+  std::vector<std::string> shortages;
+  for (const v1::SplitNode& node : plan.nodes()) CheckRoom(node, shortages);
+  return absl::StrJoin(shortages, "; ");
 }
 
 }  // namespace tern::admin
