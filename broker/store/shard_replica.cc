@@ -228,10 +228,13 @@ void ShardReplica::EndLeadership() {
   MarkDue();
 }
 
-void ShardReplica::Split(ShardReplica& child, const ShardProxy::Division& division) {
+void ShardReplica::PrepareSplit() {
   EndLeadership();
   DrainOutput();
   LeaveRemoteLeader();
+}
+
+void ShardReplica::Split(ShardReplica& child, const ShardProxy::Division& division) {
   proxy_.Split(child.proxy_, division);
   child.MarkDue();
 }

@@ -87,7 +87,10 @@ class ShardReplica final : private ShardProxy::Transport, private wire::Taker, p
   // If this node may still lead, the next Run() begins a new leadership.
   void EndLeadership();
 
-  // The shard has split, and every leadership before that is over. See ShardProxy::Split().
+  // The shard has split, so every leadership before that is over. Its last answers may cause new
+  // requests. Those must not reach the child yet, so this comes before NodeContext::shards rises.
+  void PrepareSplit();
+  // See ShardProxy::Split().
   void Split(ShardReplica& child, const ShardProxy::Division& division);
 
   // For the ShardMachine. SetRaftTerm() is empty while this node does not lead the group.

@@ -234,8 +234,9 @@ void Store::SetShards(std::uint32_t count, bool is_next_placed) {
   shared_.routes.SetShards(count);
   shared_.ledger.SetShards(count);
   while (node_.shards < count) {
-    const std::uint32_t child = node_.shards++;
-    view_.SetShards(node_.shards);
+    const std::uint32_t child = node_.shards;
+    if (range().Contains(child)) shard(node_.map.GetAncestor(child, child)).PrepareSplit();
+    view_.SetShards(++node_.shards);
     if (range().Contains(child)) router_.Divide(child);
     if (range().is_first()) log::Info("a shard has split", {{"shards", node_.shards}});
   }
