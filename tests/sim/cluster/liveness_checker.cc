@@ -218,7 +218,6 @@ std::string LivenessChecker::RunCanaries(const LastingFaults& faults) {
       if (was_faulty[number] != is_faulty) SetLink(fault, is_faulty);
       was_faulty[number] = is_faulty;
     }
-    const bool is_due = now_ >= start + terms.deadline;
     bool is_any_ready = false;
     for (std::size_t number = 0; number < watches.size(); ++number) {
       const std::size_t place = number % count();
@@ -227,14 +226,16 @@ std::string LivenessChecker::RunCanaries(const LastingFaults& faults) {
       is_any_ready = is_any_ready || IsReady(place);
       if (IsReady(place) && At(place)->store().target_shards() > At(place)->store().shards())
         splitting_at = now_;
-      const Micros patience = terms.patience + (splitting_at >= watch.since ? kSplitPause : 0);
+      const Micros pause = splitting_at >= watch.since ? kSplitPause : 0;
       // A job takes as long again after its publish.
-      if (!is_due || now_ <= watch.since + patience * (watch.is_worker ? 2 : 1)) continue;
+      const Micros patience = (terms.patience + pause) * (watch.is_worker ? 2 : 1);
+      if (now_ < start + terms.deadline + pause || now_ <= watch.since + patience) continue;
       return NameOf(place) + " is ready, but owes a " +
              (watch.canary ? watch.canary->NameAwaited() : "CONNACK") + " since " +
              format_time(watch.since);
     }
-    if (is_due && !is_any_ready) return "no node is ready " + format_time(now_);
+    if (now_ >= start + terms.deadline && !is_any_ready)
+      return "no node is ready " + format_time(now_);
   }
   return {};
 }
