@@ -44,6 +44,46 @@ void UseEightShards(Nodes::Options& options) {
   options.shards = 8;
 }
 
+// The answer releases SUBSCRIBEs that waited for a retained floor, and some of their sessions have
+// moved. The second thread has shard 1, and hears of its split and of the answer at once.
+TEST(OnceFound, TheParentsLastAnswerArrivesInOneTurnWithItsSplit) {
+  ExpectHarmless(
+      [](Scene& s) {
+        const std::string topic = s.NameInShard(1, "topic");
+        const Scene::Place node = s.FindLeaderOf(topic);  // until shard 0 has split
+        Actor& writer = s.Enter("writer", node);
+        writer.Says(topic, 1, true);
+        std::vector<Actor*> readers;
+        for (const char name : std::string("abcdefghijkl"))
+          readers.push_back(&s.Enter(s.NameInShard(1, {name}), node, Session::kDurable));
+        s.Until("all are there",
+                [&] { return writer.heard() && std::ranges::all_of(readers, &Actor::up); });
+
+        s.OrderSplit(node);
+        s.Until("shard 1 has moved to make room for shard 2",
+                [&] { return s.CountShards(node) == 3 && !s.LeadsSessionOf(node, topic); });
+        s.Run(100 * kMillisecond);
+
+        const Scene::Place leader = s.FindLeaderOf(topic);
+        s.Hold(leader, node, LaneClass::kMessages);
+        for (Actor* const reader : readers) reader->Wants(topic);
+        s.Run(50 * kMillisecond);
+        s.StallStore(node, 2 * kSecond, 1);
+        s.Release();
+        s.Expect(s.Comes([&] { return s.CountShards(leader) == 4; }, 1900 * kMillisecond),
+                 "shard 1 splits meanwhile");
+        s.Expect(std::ranges::none_of(readers, &Actor::subscribed), "the readers still wait");
+        s.Promise("G7", "every reader gets the retained message", [&] {
+          return std::ranges::all_of(readers, [](const Actor* each) { return each->got() == 1; });
+        });
+      },
+      [](Nodes::Options& options) {
+        options.shards = 2;
+        options.each.configured_shards = 4;
+        options.each.loops_min = options.each.loops_max = 2;
+      });
+}
+
 TEST(OnceFound, SlowDisksAndLinksElectLeaders) {
   ExpectHarmless(
       [](Scene& s) {
