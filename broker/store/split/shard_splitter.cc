@@ -34,6 +34,7 @@ bool ShardSplitter::MayLead(std::uint32_t shard, const std::optional<ShardSplit>
 void ShardSplitter::Run(std::uint32_t shard, std::uint64_t now_ms) {
   const NodeContext& node = store_.node();
   const std::uint32_t next = node.shards;
+  if (ending_) EndTerm(now_ms);
   if (shard >= next) {
     if (shard == next && is_placed_) ReportChild(shard, now_ms);
     return;
@@ -55,7 +56,7 @@ void ShardSplitter::RunAttempt(std::uint32_t shard, std::uint32_t child, std::ui
   if (attempt_ && (attempt_->child != child || attempt_->term != parent.raft_term()))
     attempt_.reset();
   if (!attempt_) {
-    if (!parent.has_finished_failover()) return;
+    if (ending_ || !parent.has_finished_failover()) return;
     attempt_ = {child, *parent.raft_term(), outbox.last_number(),
                 std::max(now_ms + kSplitPauseMs, next_attempt_ms_)};
   }
@@ -91,7 +92,20 @@ void ShardSplitter::FinishAttempt(std::uint32_t shard, bool freezes, std::uint64
     next_attempt_ms_ = now_ms + kAttemptRetryMs;
   }
   store_.shard(shard).SetRaftTerm(std::nullopt);
-  hosting_.host()->Core(GetGroup(shard))->EndTerm();
+  ending_ = {shard, attempt.term, freezes ? now_ms + kDrainMs : now_ms};
+  EndTerm(now_ms);
+}
+
+// The freeze is committed first. Otherwise a replica that lacks it could win the election, and on
+// bad links the shard would pause for one lost attempt after the other (G14).
+void ShardSplitter::EndTerm(std::uint64_t now_ms) {
+  const raft::GroupId group = GetGroup(ending_->shard);
+  if (hosting_.host()->Find(group)->core().GetStatus().term == ending_->term) {
+    if (now_ms < ending_->due_ms && !IsLogApplied(ending_->shard))
+      return store_.RequestSweep(now_ms + 1);
+    hosting_.host()->Core(group)->EndTerm();
+  }
+  ending_.reset();
 }
 
 void ShardSplitter::Seed(std::uint32_t shard, const ShardSplit& split, std::uint64_t now_ms) {

@@ -48,8 +48,16 @@ class ShardSplitter {
     bool is_draining = false;
   };
 
+  // The Raft term of a finished attempt, in which the shard no longer serves.
+  struct EndingTerm {
+    std::uint32_t shard = 0;
+    raft::Term term;
+    std::uint64_t due_ms = 0;
+  };
+
   void RunAttempt(std::uint32_t shard, std::uint32_t child, std::uint64_t now_ms);
   void FinishAttempt(std::uint32_t shard, bool freezes, std::uint64_t now_ms);
+  void EndTerm(std::uint64_t now_ms);
   void Seed(std::uint32_t shard, const ShardSplit& split, std::uint64_t now_ms);
   void ReportChild(std::uint32_t child, std::uint64_t now_ms);
   void Forget(std::uint32_t shard, const ShardSplit& split);
@@ -62,6 +70,7 @@ class ShardSplitter {
   ShardHosting& hosting_;
   bool is_placed_ = false;
   std::optional<Attempt> attempt_;
+  std::optional<EndingTerm> ending_;
   std::uint64_t next_attempt_ms_ = 0;
   std::uint64_t next_seeding_ms_ = 0;
   std::uint64_t next_report_ms_ = 0;
