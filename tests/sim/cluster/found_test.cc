@@ -84,6 +84,33 @@ TEST(OnceFound, TheParentsLastAnswerArrivesInOneTurnWithItsSplit) {
       });
 }
 
+TEST(OnceFound, AFreezeSurvivesTheElectionThatItsLeaderLoses) {
+  ExpectHarmless(
+      [](Scene& s) {
+        const std::string name = s.NameInShard(0, "name");
+        const Scene::Place leader = s.FindLeaderOf(name);
+        s.LoseRaftMessages([leader](Scene::Place from, const raft::Message& message) {
+          return from == leader && message.group == raft::GroupId(1) &&
+                 message.type == raft::MessageType::kVote;
+        });
+        s.OrderSplit(leader);
+        s.Until("the leader has frozen the shard", [&] { return !s.LeadsSessionOf(leader, name); });
+        const auto serves = [&](Scene::Place step) {
+          return s.LeadsSessionOf((leader + step) % 3, name);
+        };
+        s.Until("the shard goes on",
+                [&] { return s.CountShards(leader) > 2 || serves(1) || serves(2); });
+        s.Promise(
+            "G14", "one pause is enough", [&] { return s.CountShards(leader) > 2; },
+            100 * kMillisecond);
+        s.net().SetTamper(nullptr);
+      },
+      [](Nodes::Options& options) {
+        options.shards = 2;
+        options.each.configured_shards = 4;
+      });
+}
+
 TEST(OnceFound, SlowDisksAndLinksElectLeaders) {
   ExpectHarmless(
       [](Scene& s) {
