@@ -106,7 +106,7 @@ class Split(OwnBrokerTest):
         node = self.start({"cluster.shards": 1})
         for number in range(300):
             with RawClient(node.port, client_id=f"dev{number}", **DURABLE) as device:
-                device.subscribe("all", *(os.urandom(1000).hex() for _ in range(20)), qos=1)
+                device.subscribe("all", *(f"{number}/{each}/".ljust(2000, "x") for each in range(20)), qos=1)
         restart(node, 2)
 
         def estimate_mib():
