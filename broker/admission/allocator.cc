@@ -35,9 +35,19 @@ void tern::admission::DeferPageRelease() {
   ::mallctl(name.c_str(), nullptr, nullptr, &threshold, sizeof(threshold));
 }
 
+void tern::admission::UseShardThreadArena(unsigned shard_thread) {
+  unsigned arenas = 0;
+  std::size_t size = sizeof(arenas);
+  if (::mallctl("opt.narenas", &arenas, &size, nullptr, 0) != 0) return;
+  // jemalloc assigns other threads from the first arena on.
+  unsigned arena = arenas - 1 - shard_thread % arenas;
+  ::mallctl("thread.arena", nullptr, nullptr, &arena, sizeof(arena));
+}
+
 #else
 
 void tern::admission::ReleaseFreePages() {}
 void tern::admission::DeferPageRelease() {}
+void tern::admission::UseShardThreadArena(unsigned /*shard_thread*/) {}
 
 #endif

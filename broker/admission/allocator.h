@@ -10,4 +10,8 @@ void ReleaseFreePages();
 // are returned at once if adjacent ones add up to 1 MiB, and the next burst faults them in again.
 void DeferPageRelease();
 
+// Makes the calling thread allocate from the arena of this shard thread. A freed block is reused
+// only within its arena, so a shard's state must be loaded into the one that it is changed in.
+void UseShardThreadArena(unsigned shard_thread);
+
 }  // namespace tern::admission

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/admission/allocator.h"
 #include "broker/store/shard_replica.h"
 #include "broker/store/state/batch.h"
 #include "storage/base/damage.h"
@@ -23,8 +24,12 @@ void LoadInto(Shard& shard, const table::Engine& engine, table::ShardId id,
 
 }  // namespace
 
-ShardMachine::ShardMachine(const ShardLimits& limits, ShardReplica& replica)
-    : limits_(limits), shard_(std::make_unique<Shard>(limits)), replica_(replica) {
+ShardMachine::ShardMachine(const ShardLimits& limits, ShardReplica& replica,
+                           std::uint32_t shard_thread)
+    : limits_(limits),
+      shard_thread_(shard_thread),
+      shard_(std::make_unique<Shard>(limits)),
+      replica_(replica) {
   replica_.leader().SetState(*shard_);
 }
 
@@ -35,6 +40,7 @@ void ShardMachine::Load(const table::Engine& engine, table::ShardId shard,
 
 std::function<void()> ShardMachine::LoadAside(const table::Engine& engine, table::ShardId shard,
                                               const table::ShardState& state) {
+  admission::UseShardThreadArena(shard_thread_);
   auto loaded = std::make_shared<std::unique_ptr<Shard>>(std::make_unique<Shard>(limits_));
   LoadInto(**loaded, engine, shard, state);
   return [this, loaded] {

@@ -17,7 +17,7 @@ class ShardReplica;
 
 class ShardMachine final : public group::Machine {
  public:
-  ShardMachine(const ShardLimits& limits, ShardReplica& replica);
+  ShardMachine(const ShardLimits& limits, ShardReplica& replica, std::uint32_t shard_thread);
 
   void Load(const table::Engine& engine, table::ShardId shard,
             const table::ShardState& state) override;
@@ -38,6 +38,7 @@ class ShardMachine final : public group::Machine {
   void ApplyEntry(const raft::Entry& command, std::span<const std::uint8_t> entry, group::Tag tag);
 
   const ShardLimits limits_;
+  const std::uint32_t shard_thread_;
   std::unique_ptr<Shard> shard_;
   ShardReplica& replica_;
   Applied applied_;

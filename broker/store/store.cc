@@ -81,7 +81,7 @@ void Store::AddGroups() {
     hosting_.Add(number,
                  std::make_unique<ShardMachine>(
                      ShardLimits{limits.queue, limits.subscriptions, setup_.bootstrap_leaders},
-                     shard(number)));
+                     shard(number), range().loop));
   }
 }
 

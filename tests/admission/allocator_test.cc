@@ -4,9 +4,12 @@
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 namespace tern::admission {
@@ -39,6 +42,22 @@ TEST(Allocator, BurstsReuseThePagesOfEarlierOnes) {
 
   ReleaseFreePages();
   EXPECT_GT(RunBurst(), fewest);
+}
+
+TEST(Allocator, AShardThreadReusesTheBlocksThatAnotherThreadHasLoaded) {
+  using Block = std::array<char, 448>;
+  UseShardThreadArena(0);
+  std::vector<std::unique_ptr<Block>> blocks(kBurstBytes / sizeof(Block));
+  const std::int64_t before = CountPageFaults();
+  for (auto& block : blocks) block = std::make_unique<Block>();
+  const std::int64_t loading = CountPageFaults() - before;
+
+  std::thread([&] {
+    UseShardThreadArena(0);
+    for (std::size_t i = 0; i < blocks.size(); i += 2) blocks[i].reset();
+    for (std::size_t i = 0; i < blocks.size(); i += 2) blocks[i] = std::make_unique<Block>();
+    EXPECT_LT(CountPageFaults() * 8, loading);
+  }).join();
 }
 
 }  // namespace

@@ -37,7 +37,7 @@ TEST(ShardMachine, AStateFromAnotherNodeTakesThePlaceOfItsOwn) {
   EventAdapter events(with->events);
   SharedState shared(with->index, {});
   Store store({shared, with->settings, outbox, with->counters, events, host, membership}, {});
-  const auto machine = std::make_unique<ShardMachine>(ShardLimits{}, store.shard(0));
+  const auto machine = std::make_unique<ShardMachine>(ShardLimits{}, store.shard(0), 0);
   raft::Entry own;
   own.data = SharedBytes::Copy(Retain("old"));
   machine->Apply(own, group::Tag(0));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/accounts/replica.h"
+#include "broker/admission/allocator.h"
 #include "broker/store/loop/batches.h"
 #include "broker/store/membership/standalone_membership.h"
 #include "storage/base/log.h"
@@ -98,7 +99,10 @@ void ShardLoops::AddAsker(net::Loop& loop, session::StoreEvents& events, session
 // ---- Start and stop ---------------------------------------------------------------------------
 
 void ShardLoops::Open() {
-  for (const auto& each : loops_) each->store().AddGroups();
+  for (const auto& each : loops_) {
+    admission::UseShardThreadArena(each->loop().id());
+    each->store().AddGroups();
+  }
   if (control_ == nullptr) {
     if (has_account_group_) AddAccountGroup();
     is_open_ = true;  // Adding may throw, and Stop() needs every group.
@@ -117,6 +121,7 @@ void ShardLoops::Open() {
 void ShardLoops::Start() {
   if (std::exchange(is_started_, true)) return;
   if (control_ != nullptr) control_->loop().Start();
+  PostToAll([](ShardLoop& each) { admission::UseShardThreadArena(each.loop().id()); });
   for (const auto& each : loops_) each->loop().Start();
 }
 
@@ -135,7 +140,10 @@ void ShardLoops::RunTurns() {
   const bool is_busy = std::ranges::any_of(loops_, [](const auto& each) {
     return each->store().is_busy() || each->loop().inbox_depth() != 0;
   });
-  for (const auto& each : loops_) each->loop().RunTurn(is_busy || each != loops_.front() ? 0 : 1);
+  for (const auto& each : loops_) {
+    admission::UseShardThreadArena(each->loop().id());
+    each->loop().RunTurn(is_busy || each != loops_.front() ? 0 : 1);
+  }
 }
 
 // No other node could take over the ends that wait in the proxies. The outboxes are emptied too,
