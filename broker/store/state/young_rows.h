@@ -48,7 +48,7 @@ class YoungRows {
                       std::make_move_iterator(given_.end()));
       bytes_ += given_bytes_;
     }
-    given_ = {};
+    given_ = std::vector<Row>();  // Assigning {} would keep the capacity.
     given_bytes_ = 0;
   }
   // About, with what is given and not done.
