@@ -158,9 +158,8 @@ void MemoryWatch::Enter(Pressure level, std::uint64_t used) {
   }
 }
 
-std::uint64_t MemoryWatch::GetSpareBytes() const {
-  const std::uint64_t limit = budget_bytes() / 100 * kEnterHigh;
-  return limit - std::min(limit, static_cast<std::uint64_t>(used_bytes().Value()));
+std::int64_t MemoryWatch::GetSpareBytes() const {
+  return static_cast<std::int64_t>(budget_bytes() / 100 * kEnterHigh) - used_bytes().Value();
 }
 
 }  // namespace tern::admission

@@ -53,8 +53,9 @@ class MemoryWatch final : private net::TimerOwner {
   [[nodiscard]] std::uint64_t budget_bytes() const noexcept {
     return budget_bytes_.load(std::memory_order_relaxed);
   }
-  // What the process may still take before the pressure is high.
-  [[nodiscard]] std::uint64_t GetSpareBytes() const;
+  // What the process may still take before the pressure is high. Negative if it has taken more.
+  [[nodiscard]] std::int64_t GetSpareBytes() const;
+  [[nodiscard]] Pressure level() const noexcept { return gauge_.level(); }
   [[nodiscard]] const Gauge& used_bytes() const noexcept { return used_bytes_; }
   [[nodiscard]] const Counter& times_high() const noexcept { return times_high_; }
   [[nodiscard]] const Counter& times_full() const noexcept { return times_full_; }

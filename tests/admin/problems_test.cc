@@ -51,12 +51,10 @@ class NodeProblems : public ::testing::Test {
 };
 
 TEST_F(NodeProblems, MemoryAndDisk) {
-  facts_.memory_budget_bytes = 100;
-  facts_.memory_bytes = 80;
   EXPECT_THAT(Find(), IsEmpty());
-  facts_.memory_bytes = 95;
+  facts_.is_memory_high = true;
   EXPECT_THAT(Find(), ElementsAre("warning memory_high a"));
-  facts_.memory_bytes = 96;
+  facts_.is_memory_full = true;
   facts_.is_disk_full = true;
   EXPECT_THAT(Find(), ElementsAre("critical disk_full a", "critical memory_full a"));
 }

@@ -52,7 +52,7 @@ TEST_F(SplitCheck, RefusesWhatANodeCannotHold) {
   EXPECT_THAT(Check(), HasSubstr("node b needs 1 MiB of disk space"));
   plan.mutable_nodes(0)->set_memory_needed_bytes(140 << 20);
   EXPECT_THAT(Check(), HasSubstr("node a needs 141 MiB of memory for the split, and has 100 MiB to "
-                                 "spare; raise its node.memory by at least 51 MiB"));
+                                 "spare; raise its node.memory by 94 MiB"));
   EXPECT_THAT(Check(), HasSubstr("node b needs 1 MiB of disk space"));
 }
 

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 
 from harness import OwnBrokerTest, main, ternmq_only, wait_for
 from lost_quorum_test import CONFIRM, force_new_cluster, run_ternctl
@@ -118,6 +119,24 @@ class Split(OwnBrokerTest):
             for _ in range(200):
                 publisher.publish_acked("all", b"x")
         self.assertGreater(estimate_mib() - without_backlog, 80 * 300 * 200 >> 20)
+
+    def test_the_advised_memory_is_enough_for_a_node_that_is_far_above_its_budget(self):
+        def set_budget(size):
+            with open(node.config_path, encoding="utf-8") as file:
+                config = json.load(file)
+            with open(node.config_path, "w", encoding="utf-8") as file:
+                json.dump({**config, "node": {**config["node"], "memory": size}}, file)
+            self.expect(run_ternctl(node, "config", "reload"), 0, "node.memory")
+
+        node = self.start({"cluster.shards": 1})
+        with RawClient(node.port, deadline_s=60) as publisher:
+            for number in range(100):
+                publisher.publish_acked(f"large/{number}", b"x" * 500000, retain=True)
+        restart(node, 2)
+        set_budget(budget := 16 << 20)
+        self.expect(refusal := run_ternctl(node, "cluster", "split"), 1, "has 0 MiB to spare")
+        set_budget(budget + (int(re.search(r"raise its node.memory by (\d+) MiB", refusal.stderr)[1]) << 20))
+        self.expect(run_ternctl(node, "cluster", "split"), 0, "would split 1 shard into 2")
 
     def test_a_cluster_refuses_until_it_is_ready_and_then_grows(self):
         with Cluster(3, {"cluster.shards": 4, "node.workers": 2}) as nodes:

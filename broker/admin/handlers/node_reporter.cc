@@ -194,8 +194,8 @@ v1::NodeFindings NodeReporter::FindProblems(
   facts.now_s = std::time(nullptr);
   facts.is_disk_full = sources_.calls.disk().full();
   facts.has_disk_alarm = sources_.calls.disk().limits_cluster();
-  facts.memory_bytes = ReadUnsigned(memory_.used_bytes());
-  facts.memory_budget_bytes = memory_.budget_bytes();
+  facts.is_memory_high = memory_.level() != admission::Pressure::kNone;
+  facts.is_memory_full = memory_.level() == admission::Pressure::kFull;
   facts.bridge_queues = std::move(bridge_queues);
   facts.full_queues = std::move(full.client_ids);
   facts.has_more_full_queues = full.has_more;

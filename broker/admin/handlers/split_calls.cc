@@ -21,7 +21,9 @@ constexpr std::uint64_t kSessionMemoryBytes = 1024;
 constexpr std::uint64_t kSubscriptionMemoryBytes = 256;
 constexpr std::uint64_t kFilterCopies = 3;
 constexpr std::uint64_t kQueuedMemoryBytes = 112;
-constexpr std::uint64_t kNewShardMemoryBytes = std::uint64_t{320} << 10U;  // stays after the split
+// What stays after each shard's split: the new shard, and the parent's half-empty containers.
+constexpr std::uint64_t kNewShardMemoryBytes = std::uint64_t{320} << 10U;
+constexpr std::uint64_t kLastingMemoryDivisor = 16;
 
 struct ShardSize {
   std::uint64_t sessions = 0;
@@ -32,7 +34,7 @@ struct ShardSize {
 ShardSize MeasureShard(replica::ShardLoop& loop, std::uint32_t number) {
   const replica::Shard& shard = loop.view().shard(number);
   const replica::ShardTotals& totals = shard.totals();
-  ShardSize size{totals.sessions, kSplitMemoryBytes + totals.sessions * kSessionMemoryBytes +
+  ShardSize size{totals.sessions, totals.sessions * kSessionMemoryBytes +
                                       totals.filter_bytes * kFilterCopies +
                                       totals.subscriptions * kSubscriptionMemoryBytes +
                                       totals.queued * kQueuedMemoryBytes};
@@ -67,21 +69,27 @@ class NodeSplitter {
   }
 
  private:
-  // The shards split one at a time, so the largest decides the memory. On disk, the rows that have
+  // The shards split one at a time, so the largest decides the peak. On disk, the rows that have
   // moved stay until RocksDB has compacted them, which may be after the last split.
   Outcome Estimate(v1::SplitNode& row) const {
     const auto sizes = AskPerShard(node_.store(), &MeasureShard);
     if (!sizes) return TooSlow();
     std::uint64_t table_bytes = node_.store().first().hosting().host()->tables().GetFileBytes();
+    std::uint64_t largest_bytes = 0;
+    std::uint64_t lasting_bytes = 0;
     for (const ShardSize& size : *sizes) {
       table_bytes -= std::min(table_bytes, size.stream_bytes);
       row.set_largest_shard(
           std::max(row.largest_shard(), static_cast<std::uint32_t>(size.sessions)));
-      row.set_memory_needed_bytes(std::max(row.memory_needed_bytes(), size.memory_bytes));
+      largest_bytes = std::max(largest_bytes, size.memory_bytes);
+      lasting_bytes += kNewShardMemoryBytes + size.memory_bytes / kLastingMemoryDivisor;
     }
-    row.set_memory_needed_bytes(row.memory_needed_bytes() + sizes->size() * kNewShardMemoryBytes);
     row.set_disk_needed_bytes(table_bytes / 2);
-    row.set_memory_spare_bytes(memory_.GetSpareBytes());
+    // A node that is above the limit already needs that excess too.
+    const std::int64_t spare = memory_.GetSpareBytes();
+    row.set_memory_needed_bytes(kSplitMemoryBytes + largest_bytes + lasting_bytes +
+                                std::max<std::int64_t>(-spare, 0));
+    row.set_memory_spare_bytes(std::max<std::int64_t>(spare, 0));
     std::error_code error;
     const std::uint64_t free = std::filesystem::space(settings_.node.data_dir, error).available;
     if (error) {

@@ -23,10 +23,12 @@ void CheckRoom(const v1::SplitNode& node, std::vector<std::string>& shortages) {
                                      spare / kMiB, " MiB to spare; ", remedy));
   };
   const std::uint64_t needed = node.memory_needed_bytes();
-  const std::uint64_t missing = needed - std::min(needed, node.memory_spare_bytes());
+  // Memory use varies, and a node keeps more in its caches once it has a larger budget.
+  const std::uint64_t margin = std::max(needed / 4, 16 * kMiB);
+  const std::uint64_t missing = needed - std::min(needed, node.memory_spare_bytes()) + margin;
   // Only four fifths of the budget count as spare, because publishers are slowed down above that.
   check("memory", needed, node.memory_spare_bytes(),
-        absl::StrCat("raise its node.memory by at least ", missing * 5 / 4 / kMiB + 1,
+        absl::StrCat("raise its node.memory by ", missing * 5 / 4 / kMiB + 1,
                      " MiB, which needs only a reload"));
   check("disk space", node.disk_needed_bytes(), node.disk_spare_bytes(),
         "free some, or enlarge the disk");

@@ -10,8 +10,6 @@ namespace {
 
 namespace v1 = ternmq::admin::v1;
 
-constexpr double kMemoryHighRatio = 0.8;
-constexpr double kMemoryFullRatio = 0.95;
 constexpr double kBridgeQueueFullRatio = 0.8;
 constexpr std::uint32_t kBridgeQueueOldSeconds = 900;
 
@@ -48,10 +46,11 @@ void CheckResources(const NodeFacts& facts, v1::NodeFindings& findings) {
     add(problem::kAuthUnavailable,
         " cannot reach auth.http.url, and refuses the logins that need it");
   }
-  if (ExceedsRatio(facts.memory_bytes, facts.memory_budget_bytes, kMemoryFullRatio)) {
+  if (facts.is_memory_full) {
     add(problem::kMemoryFull, " has exhausted its memory budget, and rejects new sessions");
-  } else if (ExceedsRatio(facts.memory_bytes, facts.memory_budget_bytes, kMemoryHighRatio)) {
-    add(problem::kMemoryHigh, " uses over 80% of its memory budget, and slows down publishers");
+  } else if (facts.is_memory_high) {
+    add(problem::kMemoryHigh,
+        " has used over 80% of its memory budget, and slows down publishers until it is below 70%");
   }
 }
 

@@ -43,9 +43,9 @@ struct NodeFacts {
   std::string unready_reason;  // a hung thread, closed listeners and the like; empty if none
   bool is_disk_full = false;
   bool has_disk_alarm = false;
-  std::string stream_excess;  // why the streams do not fit the disk; empty if they do
-  std::uint64_t memory_bytes = 0;
-  std::uint64_t memory_budget_bytes = 0;
+  std::string stream_excess;    // why the streams do not fit the disk; empty if they do
+  bool is_memory_high = false;  // publishers get backpressure
+  bool is_memory_full = false;
   std::vector<Wait> waits;             // the longest first
   std::vector<std::string> reachable;  // see NodeFindings
   std::vector<std::string> broken_links;

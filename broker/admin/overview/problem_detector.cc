@@ -161,7 +161,10 @@ ProblemCheck ProblemDetector::CheckCluster(const v1::GetOverviewResponse& overvi
     check.findings.push_back({MakeProblem(kind, {}, shards + text), grace_s});
   };
   add_shards(problem::kShardsWithoutLeader, overview.shards_without_leader(),
-             " shards have no leader, so their sessions are unavailable", kTransientSeconds);
+             overview.target_shards() > overview.shards()
+                 ? " shards have no leader during a split, so their sessions are unavailable"
+                 : " shards have no leader, so their sessions are unavailable",
+             kTransientSeconds);
   add_shards(problem::kUnderReplicated, under_replicated_shards,
              " shards lack a replica, so fewer further failures are tolerated", replica_grace_s);
   if (overview.target_shards() > overview.shards()) {
