@@ -85,6 +85,10 @@ void Configuration::Apply(Node& node, std::vector<std::string> problems) {
   const bool is_valid = reloaded.problems.empty();
   reloaded.unapplied = node.Reload(running.settings, reloaded.problems);
   reloaded.warnings = node.ListOvercommitments();
+  if (!sources_.file) {
+    reloaded.warnings.emplace_back(
+        "this node runs without a configuration file; to use one, restart it with --config FILE");
+  }
   peer_files_.Watch(WatchPaths(ListPeerFiles(running.settings)));
   peer_files_.Reload(reloaded.problems);
   for (const config::UnappliedEntry& entry : reloaded.unapplied) {

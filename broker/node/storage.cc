@@ -165,6 +165,10 @@ Storage::Storage(const config::Settings& settings, const Chosen& chosen, const J
     const Status noted = replica::NoteUpgradedBoot(files_, data_->identity().boot);
     if (!noted.ok()) throw disk::DataDirError(noted);
   }
+  if (chosen.node_name && node_name() != settings.node.name) {
+    log::Warn("node.name is ignored, because a member of a cluster keeps the name in its data",
+              {{"node", node_name()}, {"configured", settings.node.name}});
+  }
   if (!membership_) RequireStandaloneData(files_, *data_);
   RemoveMarkerFile(files_, kJoiningFile);
   if (membership_) RemoveMarkerFile(files_, kAccountsFile);

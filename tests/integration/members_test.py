@@ -224,12 +224,14 @@ class MembersTest(unittest.TestCase):
             meter = Meter(alone)
             meter.publish(alone)
             alone.stop()
-            alone.settings.update(settings[0])
+            alone.settings.update({**settings[0], "node.name": "renamed"})
             alone.start()
+            self.assertRegex(alone.log(), "node.name is ignored.* node=tern-0 configured=renamed")
             with BrokerProcess(settings=settings[1]) as second:
                 await_keepers(alone, ["tern-0", "tern-1"])
                 meter.publish(second)
                 meter.read(second)
+                self.assertNotIn("node.name is ignored", second.log())
 
 
 @ternmq_only

@@ -49,11 +49,11 @@ class StreamCase(OwnBrokerTest):
 class Backup(StreamCase):
     def test_history_is_restored_into_a_cluster_with_other_shards(self):
         source, contents = self.start_node({"cluster.shards": 4})
-        self.ctl(source, "backup")
+        self.assertNotIn("--history", self.ctl(source, "backup"))
         self.assertEqual(self.read_lines("ternmq_backup"), [4])
         self.assertNotIn("streams", self.read_lines("end")[0])
         manifest = contents.write_stage("log")
-        self.assertIn("1 stream and 2 queues with 21 records", self.ctl(source, "backup", "--history"))
+        self.assertRegex(self.ctl(source, "backup", "--history"), r"1 stream and 2 queues with 21 records.*\n\Z")
         self.assertEqual(self.read_lines("ternmq_backup"), [5])
         with Cluster(3, SMALL) as nodes:
             self.assertNotIn("warning", self.ctl(nodes[0], "restore"))
@@ -72,7 +72,7 @@ class Backup(StreamCase):
         self.ctl(source, "export")
         self.file.write_text("".join(self.file.read_text().splitlines(keepends=True)[:8]))
         self.assertIn("with 5 records", self.ctl(target, "import"))
-        self.assertIn("with 14 records", self.ctl(source, "backup"))
+        self.assertRegex(self.ctl(source, "backup"), "with 14 records.*\nthe history of streams is left out; --history")
         self.assertIn("with 9 records", self.ctl(target, "restore"))
         contents.check(self, "log", manifest, has_new_id=True, has_history=False)
 

@@ -19,6 +19,7 @@ sys.path.insert(0, os.path.join(HERE, "..", "integration"))
 
 from harness import BrokerTest, OwnBrokerTest, Program, SLOWNESS, free_port, main, needs, run, wait_for  # noqa: E402
 from raw_client import RawClient  # noqa: E402
+from support.broker_process import broker_program, die_with_parent  # noqa: E402
 
 TOP = os.path.join(HERE, "../..")
 TERNCTL = os.environ.get("TERNCTL", os.path.join(HERE, "../../build/release/bin/ternctl"))
@@ -541,6 +542,17 @@ class Reload(OwnBrokerTest):
             json.dump({**config, "queues": queues[1:]}, file)
         code, out, _ = ternctl("--endpoint", f"127.0.0.1:{broker.admin_port}", "config", "reload")
         self.assertEqual((code, re.findall(r"(.*) is removed .* not deleted; use ternctl queue delete", out)), (0, ["queue job"]))
+
+    def test_a_node_without_a_file_says_so(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        endpoint = f"127.0.0.1:{free_port()}"
+        node = self.enterContext(subprocess.Popen([broker_program(), "-p", str(free_port()), "--set", f"admin.http={endpoint}"],
+                                                  cwd=folder, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent))
+        self.addCleanup(node.kill)
+        wait_for(lambda: ternctl("--endpoint", endpoint, "health")[0] == 0, "the node to be ready", 20)
+        code, _, err = ternctl("--endpoint", endpoint, "config", "reload")
+        self.assertEqual(code, 0)
+        self.assertIn("runs without a configuration file", err)
 
 
 class RetainedPurge(OwnBrokerTest):

@@ -476,7 +476,11 @@ Answer Backup(const AdminPort& port, const BackupArguments& arguments, Output ou
   writer.End();
   file.Commit();
   if (file.is_stdout()) return {};
-  return Done("saved", writer.counts(), account_counts, {}, output);
+  Answer answer = Done("saved", writer.counts(), account_counts, {}, output);
+  if (!arguments.history && !streams.streams.empty() && output != Output::kJson) {
+    answer.output += "the history of streams is left out; --history saves it too\n";
+  }
+  return answer;
 }
 
 Answer Restore(const AdminPort& port, const BackupArguments& arguments, Output output) {

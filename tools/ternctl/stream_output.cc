@@ -169,16 +169,23 @@ std::string FormatRetry(const Json& response) {
 }
 
 std::string FormatSinkList(const Json& response) {
-  return FormatStreamRows(response.at("sinks"), {{"NAME", "name"},
-                                                 {"TARGET", "target"},
-                                                 {"STREAM", "stream"},
-                                                 {"STATE", "state"},
-                                                 {"WRITTEN", "written"},
-                                                 {"LAG", "lag_messages"},
-                                                 {"LAG_S", "lag_s"},
-                                                 {"DEAD_LETTERS", "dead_letters"},
-                                                 {"LOST", "lost"},
-                                                 {"LAST_ERROR", "last_error"}});
+  Json sinks = response.at("sinks");
+  for (Json& sink : sinks) {
+    // The error stays after a recovery, so it needs its time.
+    if (!sink.contains("last_error_time")) continue;
+    sink["last_error"] =
+        sink.value("last_error", "") + " (at " + Shown(sink["last_error_time"]) + ")";
+  }
+  return FormatStreamRows(sinks, {{"NAME", "name"},
+                                  {"TARGET", "target"},
+                                  {"STREAM", "stream"},
+                                  {"STATE", "state"},
+                                  {"WRITTEN", "written"},
+                                  {"LAG", "lag_messages"},
+                                  {"LAG_S", "lag_s"},
+                                  {"DEAD_LETTERS", "dead_letters"},
+                                  {"LOST", "lost"},
+                                  {"LAST_ERROR", "last_error"}});
 }
 
 std::string FormatSinkDetails(const Json& sink) {
