@@ -295,6 +295,18 @@ TEST_F(ClusterProblems, TheNewShardOfASplitIsNotCountedBeforeItServes) {
   EXPECT_THAT(Read().problems(0).message(), testing::StartsWith("20 of 20 shards"));
 }
 
+TEST_F(ClusterProblems, ThePausesOfASplitAreAnOutageOnlyIfOneOfThemLasts) {
+  overview_.set_target_shards(32);
+  overview_.set_shards_without_leader(1);
+  for (std::uint32_t shards = 16; shards < 24; ++shards) {
+    overview_.set_shards(shards);
+    EXPECT_THAT(CheckAfter(5), IsEmpty());
+  }
+  CheckAfter(5);
+  ASSERT_THAT(CheckAfter(15), ElementsAre("critical shards_without_leader "));
+  EXPECT_THAT(Read().problems(0).message(), testing::HasSubstr("no leader during a split"));
+}
+
 TEST_F(ClusterProblems, ANodeIsDownUntilItServesAgainAndIsRememberedForADay) {
   EXPECT_THAT(CheckAfter(0), IsEmpty());
   SetState(2, "down");

@@ -160,7 +160,11 @@ ProblemCheck ProblemDetector::CheckCluster(const v1::GetOverviewResponse& overvi
     const std::string shards = std::to_string(count) + " of " + std::to_string(overview.shards());
     check.findings.push_back({MakeProblem(kind, {}, shards + text), grace_s});
   };
-  add_shards(problem::kShardsWithoutLeader, overview.shards_without_leader(),
+  // A split pauses one shard after the other. Those pauses must not add up to one outage.
+  const std::uint32_t shards_before = std::exchange(shards_, overview.shards());
+  const bool has_split_advanced = shards_before != 0 && shards_before < shards_;
+  const bool is_next_pause = has_split_advanced && overview.shards_without_leader() == 1;
+  add_shards(problem::kShardsWithoutLeader, is_next_pause ? 0 : overview.shards_without_leader(),
              overview.target_shards() > overview.shards()
                  ? " shards have no leader during a split, so their sessions are unavailable"
                  : " shards have no leader, so their sessions are unavailable",

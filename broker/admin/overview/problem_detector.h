@@ -45,6 +45,7 @@ class ProblemDetector {
   std::set<std::string> seen_running_;
   std::set<std::string> down_;
   std::map<std::string, double> uptimes_;
+  std::uint32_t shards_ = 0;  // at the last check
 };
 
 }  // namespace tern::admin
