@@ -83,7 +83,7 @@ class CommonCases:
         self.assertRegex(self.ctl("explain --topic @/a"), r"(?s)Sink @ is retrying.*because the sink is retrying")
         self.assertIn("becomes a dead letter", self.ctl("sink skip @"))
         self.await_sink(state="running", lag_messages="0", dead_letters="1")
-        self.assertRegex(self.ctl("sink list"), r"\n@ .* running .*500.* \(at 20\S+Z\)\n")
+        self.assertRegex(self.ctl("sink list"), r"\n@ .* running .*dead letter.* \(at 20\S+Z\)\n")
         self.assertRegex(self.ctl("stream read @.dead"), "skipped: .*500.*poison")
         self.await_metric("ternmq_sink_up", len(self.nodes), sink=self.name)
         self.service.answer = accept
