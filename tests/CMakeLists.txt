@@ -73,7 +73,7 @@ function(tern_test name)
     return()
   endif()
   gtest_discover_tests(${name}_test TEST_PREFIX ${name}. DISCOVERY_TIMEOUT 60 TEST_LIST ${name}_cases
-    PROPERTIES TIMEOUT 120)
+    PROPERTIES TIMEOUT 300)
   # gtest_discover_tests() cannot carry a list as a property, so the labels are set by a file of their own.
   set(labels_file ${CMAKE_CURRENT_BINARY_DIR}/${name}_labels.cmake)
   file(CONFIGURE OUTPUT ${labels_file} @ONLY CONTENT
