@@ -15,6 +15,7 @@ set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
 
 set(TERN_SANITIZE "" CACHE STRING "Value of -fsanitize for all targets; empty for none")
+set(TERN_PROFILE "" CACHE STRING "Step of profile-guided optimisation (g++ only): generate or use; empty for none")
 option(TERN_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 option(TERN_WERROR "Treat compiler warnings as errors" OFF)
 option(TERN_COVERAGE "Instrument for gcov" OFF)

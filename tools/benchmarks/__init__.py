@@ -10,6 +10,7 @@ BENCHMARKS = {
     "messages": "CPU time and rate of messages on one node and on three, against Mosquitto; at saturation or from a fleet",
     "compare": "In-memory messages, connections, TLS and WebSocket on one node, against Mosquitto",
     "scale": "CPU time per message against the previous release, and load per thread on 1 to 9 nodes",
+    "mix": "A mixed load on one node and on three, which trains the profile-guided build",
     "memory": "Memory of an empty node, a durable session, a subscription and a retained message",
     "failover": "How long clients wait after a node crashes, hangs or restarts",
     "bridge": "Bridge throughput against Mosquitto's, and a long bridge queue",

@@ -17,6 +17,17 @@ foreach(library IN LISTS hot_libraries warm_libraries ITEMS tern_auth)
   target_link_options(ternmq PRIVATE $<TARGET_OBJECTS:${library}>)
 endforeach()
 
+# For tools/package --profile. Code that the training did not reach is optimised as if there were no profile.
+if(TERN_PROFILE)
+  set(profile_generate -fprofile-generate -fprofile-update=atomic)
+  # At link time, g++ finds overflows that cannot happen.
+  set(profile_use -fprofile-use -fprofile-partial-training -flto=auto -Wno-stringop-overflow)
+  foreach(library IN LISTS hot_libraries warm_libraries ITEMS tern_auth)
+    target_compile_options(${library} PRIVATE ${profile_${TERN_PROFILE}})
+    target_link_options(${library} INTERFACE ${profile_${TERN_PROFILE}})
+  endforeach()
+endif()
+
 function(tern_optimise_less level)
   foreach(target IN LISTS ARGN)
     # At these levels, g++ finds overflows in std::string that cannot happen.
