@@ -1,4 +1,4 @@
-// What one node finds wrong with itself. Pure. The thresholds are those of
+// What one node finds wrong with itself. Pure. A problem begins at the threshold of its alert in
 // deploy/prometheus/alerts.rules.yml.
 #pragma once
 

@@ -46,7 +46,7 @@ std::vector<std::string> RetainedView::TakeUnlogged() {
 
 bool RetainedView::TakeUnlogged(std::string_view topic) {
   if (unlogged_.empty()) return false;
-  const auto found = place_of_unlogged_.find(std::string(topic));
+  const auto found = place_of_unlogged_.find(topic);
   if (found == place_of_unlogged_.end()) return false;
   const std::size_t place = found->second;
   place_of_unlogged_.erase(found);
@@ -59,15 +59,16 @@ bool RetainedView::TakeUnlogged(std::string_view topic) {
 }
 
 bool RetainedView::MakeRoom(const mqtt::MessageView& message, std::int64_t now_ms) {
+  const std::uint64_t after = RetainedStore::CostOf(message);
+  const auto fits = [&](std::uint64_t before) {
+    return store_.HasRoom(before, after, to_come_) &&
+           (budget_ == nullptr || budget_->HasRoom(before, after));
+  };
+  // What fits as a new topic also fits in place of an old value, which saves looking that up.
+  if (fits(0)) return true;
   const InLog* in_log = FindInLog(message.topic);
   for (;;) {
-    const std::uint64_t before =
-        in_log != nullptr ? in_log->cost_to_come : store_.CostOf(message.topic);
-    const std::uint64_t after = RetainedStore::CostOf(message);
-    if (store_.HasRoom(before, after, to_come_) &&
-        (budget_ == nullptr || budget_->HasRoom(before, after))) {
-      return true;
-    }
+    if (fits(in_log != nullptr ? in_log->cost_to_come : store_.CostOf(message.topic))) return true;
     if (!ExpireFirst(now_ms)) return false;
     UpdateBudget();
   }
@@ -81,7 +82,7 @@ bool RetainedView::ExceedsShare(std::string_view topic, std::uint64_t after) con
   tenancy::Amount limit{store_.limits().messages, store_.limits().bytes};
   if (total.messages < limit.messages / 4 && total.bytes + after < limit.bytes / 4) return false;
   const std::string_view tenant = tenancy::SplitTopic(topic).tenant;
-  const auto in_log = in_log_.empty() ? in_log_.end() : in_log_.find(std::string(topic));
+  const auto in_log = in_log_.find(topic);
   const std::uint64_t before =
       in_log != in_log_.end() ? in_log->second.cost_to_come : store_.CostOf(topic);
   if (tenant.empty() || after <= before) return false;
@@ -116,7 +117,7 @@ void RetainedView::UpdateBudget() {
 
 RetainedView::InLog* RetainedView::FindInLog(std::string_view topic) {
   if (in_log_.empty()) return nullptr;
-  const auto found = in_log_.find(std::string(topic));
+  const auto found = in_log_.find(topic);
   return found != in_log_.end() ? &found->second : nullptr;
 }
 
@@ -157,7 +158,7 @@ std::uint64_t RetainedView::Proposed(const mqtt::MessageView& message) {
 }
 
 bool RetainedView::Applied(std::string_view topic, std::uint64_t number) {
-  const auto found = in_log_.find(std::string(topic));
+  const auto found = in_log_.find(topic);
   TERN_CHECK(found != in_log_.end(), "what is applied was proposed");
   InLog& in_log = found->second;
   const bool newest = number > in_log.seen;

@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -122,6 +123,12 @@ class RetainedView {
   }
 
  private:
+  struct TopicHash : std::hash<std::string_view> {
+    using is_transparent = void;
+  };
+  template <typename Value>
+  using ByTopic = std::unordered_map<std::string, Value, TopicHash, std::equal_to<>>;
+
   // A topic with entries that are proposed and not applied.
   struct InLog {
     std::string_view name;
@@ -139,7 +146,7 @@ class RetainedView {
   bool ExpireFirst(std::int64_t now_ms);
 
   RetainedStore store_;
-  std::unordered_map<std::string, InLog> in_log_;
+  ByTopic<InLog> in_log_;
   RetainedStore::More to_come_;        // beyond what readers see, when all entries are applied
   tenancy::Holdings tenants_to_come_;  // likewise
   RetainedBudget* budget_ = nullptr;
@@ -147,7 +154,7 @@ class RetainedView {
   std::uint64_t largest_proposed_bytes_ = 0;
   // In the order in which they came first.
   std::vector<std::string> unlogged_;
-  std::unordered_map<std::string, std::size_t> place_of_unlogged_;
+  ByTopic<std::size_t> place_of_unlogged_;
   std::uint64_t last_number_ = 0;
 };
 
