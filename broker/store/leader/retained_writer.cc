@@ -210,15 +210,13 @@ void RetainedWriter::OnApplied(const RetainProposal& proposal, const Applied& ap
         context_.now_ms);
   }
   if (newest && taken) {
-    const auto& values = context_.state->retained().values();
-    const auto found = values.find(proposal.topic);
-    if (found == values.end()) {
+    if (applied.retained == nullptr) {
       context_.retained.Put(proposal.topic, {}, 0);
     } else if (proposal.shown) {
-      context_.retained.Share(found->second.message);
+      context_.retained.Share(applied.retained->message);
     } else {
-      context_.retained.Put(proposal.topic, found->second.message,
-                            clock_.MessageLoopTime(found->second.expires_at_ms));
+      context_.retained.Put(proposal.topic, applied.retained->message,
+                            clock_.MessageLoopTime(applied.retained->expires_at_ms));
     }
     Count();
   }

@@ -6,20 +6,18 @@
 
 namespace tern::replica {
 
-void RetainedValues::Set(const session::MessageRef& stored, std::uint64_t now_ms, BodyId body) {
+const RetainedValues::Value* RetainedValues::Set(const session::MessageRef& stored,
+                                                 std::uint64_t now_ms, BodyId body) {
   const mqtt::MessageView& message = stored->view();
   const auto before = values_.find(message.topic);
   if (message.payload.empty()) {
     if (before != values_.end()) Erase(before);
-    return;
+    return nullptr;
   }
   Value value{stored, SecondsAfter(now_ms, message.expiry_s, mqtt::kNoExpiry)};
   value.body = body;
   if (body != 0) young_.bodies.AddReference(body);
-  if (before == values_.end()) {
-    Add(message.topic, std::move(value));
-    return;
-  }
+  if (before == values_.end()) return Add(message.topic, std::move(value));
   // The row stays and is written over.
   Value& kept = before->second;
   deadlines_.erase({kept.expires_at_ms, before->first});
@@ -30,15 +28,22 @@ void RetainedValues::Set(const session::MessageRef& stored, std::uint64_t now_ms
   kept.message = std::move(value.message);
   kept.expires_at_ms = value.expires_at_ms;
   if (kept.row.Change()) Young(*before);
+  return &kept;
 }
 
-void RetainedValues::Add(std::string_view topic, Value value) {
+const RetainedValues::Value* RetainedValues::Find(std::string_view topic) const {
+  const auto found = values_.find(topic);
+  return found != values_.end() ? &found->second : nullptr;
+}
+
+const RetainedValues::Value* RetainedValues::Add(std::string_view topic, Value value) {
   AddBytes(topic, MessageCost(value.message->view()));
   if (value.expires_at_ms != kNeverMs) {
     deadlines_.emplace(value.expires_at_ms, std::string(topic));
   }
   const auto at = values_.emplace(topic, std::move(value)).first;
   if (at->second.row.young()) Young(*at);
+  return &at->second;
 }
 
 void RetainedValues::AddBytes(std::string_view topic, std::uint64_t change) {

@@ -45,8 +45,11 @@ class RetainedValues {
 
   explicit RetainedValues(YoungRows& young) : young_(young) {}
 
-  // Stores the message of its topic; an empty payload removes it [MQTT-3.3.1-6].
-  void Set(const session::MessageRef& message, std::uint64_t now_ms, BodyId body = 0);
+  // Stores the message of its topic and returns the value. An empty payload removes the value
+  // [MQTT-3.3.1-6], and the result is null.
+  const Value* Set(const session::MessageRef& message, std::uint64_t now_ms, BodyId body = 0);
+  // Returns null if the topic has no value.
+  [[nodiscard]] const Value* Find(std::string_view topic) const;
   // Removes up to `at_most` values that are over, the earliest first; returns how many.
   std::uint32_t Expire(std::uint64_t now_ms, std::uint32_t at_most);
 
@@ -69,7 +72,7 @@ class RetainedValues {
  private:
   using Values = std::map<std::string, Value, std::less<>>;
 
-  void Add(std::string_view topic, Value value);
+  const Value* Add(std::string_view topic, Value value);
   void AddBytes(std::string_view topic, std::uint64_t change);
   void Erase(Values::iterator at);
   // Its row is to be put, which it was not before.

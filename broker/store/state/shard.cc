@@ -28,6 +28,7 @@ void Applied::Clear() {
   dealt_with = 0;
   begun_resident = 0;
   retained_sequence = 0;
+  retained = nullptr;
   floors_evicted = 0;
   hash.reset();
 }
@@ -432,11 +433,12 @@ void Shard::Do(const RetainEntry& retain) {
     Taken& taken = taken_[source.id];
     if (!Take(taken.retained, taken.deferred_retains, source.number)) {
       applied_->retained_sequence = retained_sequence_.Find(source);
+      applied_->retained = retained_.Find(retain.message.topic);
       return;
     }
   }
   if (retain.versioned) applied_->retained_sequence = retained_sequence_.Assign(retain.source);
-  retained_.Set(
+  applied_->retained = retained_.Set(
       body != nullptr ? AttachPayload(retain.message, body->payload) : Keep(retain.message),
       message_ms(), retain.body);
 }

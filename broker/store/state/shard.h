@@ -92,6 +92,8 @@ struct Applied {
   std::uint64_t session_ended = 0;
   std::uint64_t expired = 0;
   std::uint32_t dealt_with = 0;  // pass time, lose connections
+  // Retain: the topic's value now, or null. It is valid until the next entry is applied.
+  const RetainedValues::Value* retained = nullptr;
   // Compare: what this replica has there, and where that is, in words.
   std::optional<std::uint64_t> hash;
   std::string slice;
