@@ -45,6 +45,27 @@ int ChooseName(SSL* ssl, int*, void* set) {
   return SSL_set_SSL_CTX(ssl, context) == nullptr ? SSL_TLSEXT_ERR_ALERT_FATAL : SSL_TLSEXT_ERR_OK;
 }
 
+// A verification callback that rejects a root CA which its own CRL lists. OpenSSL 3.0 does that by
+// itself, but 3.5 does not look the root up.
+int RejectRevokedRoot(int is_valid, X509_STORE_CTX* step) {
+  const int top = sk_X509_num(X509_STORE_CTX_get0_chain(step)) - 1;
+  if (is_valid == 0 || X509_STORE_CTX_get_error_depth(step) != top) return is_valid;
+  X509* const root = X509_STORE_CTX_get_current_cert(step);
+  STACK_OF(X509_CRL)* const crls = X509_STORE_CTX_get1_crls(step, X509_get_subject_name(root));
+  for (int i = 0; i < sk_X509_CRL_num(crls); ++i) {
+    X509_CRL* const crl = sk_X509_CRL_value(crls, i);
+    X509_REVOKED* entry = nullptr;
+    // The signature tells CAs of one name apart.
+    if (X509_CRL_get0_by_cert(crl, &entry, root) == 1 &&
+        X509_CRL_verify(crl, X509_get0_pubkey(root)) == 1) {
+      X509_STORE_CTX_set_error(step, X509_V_ERR_CERT_REVOKED);
+      is_valid = 0;
+    }
+  }
+  sk_X509_CRL_pop_free(crls, X509_CRL_free);
+  return is_valid;
+}
+
 // The TLS 1.3 suites among `ciphers` whose hash is or is not SHA-256, each followed by a colon.
 std::string ListSuites(const STACK_OF(SSL_CIPHER) * ciphers, bool sha256) {
   std::string suites;
@@ -311,6 +332,7 @@ class ContextSet::Loader {
     }
     if (!crls_.empty()) {
       X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+      X509_STORE_set_verify_cb(store, &RejectRevokedRoot);
     }
     const int required = options_.require_client_cert ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | required, nullptr);
@@ -440,7 +462,8 @@ bool ContextSet::IsRevoked(const SSL* ssl) const {
     return true;
   }
   if (!is_listed(leaf)) {
-    X509_STORE_CTX_set_verify_cb(check.get(), [](int, X509_STORE_CTX* step) {
+    X509_STORE_CTX_set_verify_cb(check.get(), [](int is_valid, X509_STORE_CTX* step) {
+      if (RejectRevokedRoot(is_valid, step) != 0) return 1;
       return X509_STORE_CTX_get_error(step) == X509_V_ERR_CERT_REVOKED ? 0 : 1;
     });
   }

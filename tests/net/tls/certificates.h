@@ -55,6 +55,7 @@ class TestAuthority {
   [[nodiscard]] std::string RevocationListPem(const std::vector<const Credential*>& revoked,
                                               int days = 30) const;
   [[nodiscard]] std::string CertificatePem() const { return self_.CertificatePem(); }
+  [[nodiscard]] const Credential& credential() const { return self_; }
   [[nodiscard]] X509* certificate() const { return self_.certificate.get(); }
 
  private:

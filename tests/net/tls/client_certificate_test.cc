@@ -99,6 +99,13 @@ TEST_P(ClientCertificateTest, ARevokedOneIsRefusedAndTheOthersAreNot) {
   EXPECT_EQ(Try(&good), HandshakeResult::kOk) << trouble_;
 }
 
+TEST_P(ClientCertificateTest, ARootThatRevokesItselfAdmitsNobody) {
+  const Credential device = authority_.Issue({.common_names = {"device-1"}});
+  options_.crl = folder_.Write("crl.pem", authority_.RevocationListPem({&authority_.credential()}));
+  EXPECT_EQ(Try(&device), HandshakeResult::kBadCertificate);
+  EXPECT_EQ(trouble_, "tls: client certificate: certificate revoked");
+}
+
 // Not knowing who is revoked must not mean that nobody is.
 TEST_P(ClientCertificateTest, ARevocationListThatHasExpiredOrIsMissingLetsNobodyIn) {
   const Credential good = authority_.Issue({.common_names = {"device-2"}});
