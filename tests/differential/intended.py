@@ -313,11 +313,17 @@ def explain_remote_session(d):
         before = [step["do"] for step in d.script["steps"][:int(message.payload.split(":")[1])] if step["do"] in ("cut", "mend")]
         return get_side(message.payload) == "remote" and before[-1:] == ["cut"]
 
+    def is_deleted_in_outage(message):
+        return any(direction != "out" and step.get("empty") and step.get("qos") for direction, topics in list_rules(d, message)
+                   for step in list_outage_writes(d, "remote", topics["remote"])[-1:])
+
     if not any(bridge.get("bridge_protocol_version") == "mqttv50" and not bridge.get("cleansession")
                for bridge in d.script.get("bridges", [])):
         return
     if d.step["do"] == "mend":
         d.drop(d.extra, Message, is_from_outage)
+        if d.client == "local retained":
+            d.drop(d.missing, Message, is_deleted_in_outage)
     elif d.step == {"do": "restart", "side": "remote"}:  # it publishes pending wills when it stops
         d.drop(d.extra, Message, lambda one: one.payload.endswith(":will") and get_side(one.payload) == "remote")
 
