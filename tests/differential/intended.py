@@ -383,6 +383,9 @@ def explain_invalid_message(d):
         origin = d.script["steps"][int(message.payload.split(":")[1]) - 1] if message.payload else d.step
         return "+" in origin.get("properties", {}).get("response_topic", "")
 
+    if d.client == "local retained":  # TernMQ keeps the value that the message would have replaced.
+        kept = {one.topic for one in d.missing if is_invalid(one)}
+        d.drop(d.extra, Message, lambda one: one.topic in kept)
     if d.client and get_side(d.client) == "local":
         d.drop(d.missing, Message, is_invalid)
 
