@@ -186,6 +186,25 @@ TEST_F(Sections, APageThatIsOlderThanWhatWasSentLiveTakesNothingBack_G7) {
   EXPECT_EQ(Payloads(client), (std::vector<std::string>{"new", "other"}));
 }
 
+TEST_F(Sections, AValueThatWasSentLiveBetweenTwoReplaysIsInTheSecond) {
+  const auto client = rig_.Claim(Client("c"), {.expiry_s = 100});
+  rig_.Subscribe(client, "r/+", QoS::k1);
+  store_.leader().Step(MakeUnmatchedPublish(kSection, Retained("r/b", "other")->view()));
+  store_.Settle();
+  // The first replay ends while an acknowledgement of the client is in the log.
+  const std::uint64_t sequence = rig_.TakeDeliveries(client).at(0).sequence;
+  store_.TakePage(store_.other.last_scan, {}, std::nullopt);
+  store_.store().Finished(client, sequence);
+  store_.Settle();
+
+  const session::MessageRef value[] = {Retained("r/a", "1")};
+  store_.leader().Step(MakeUnmatchedPublish(kSection, value[0]->view()));
+  rig_.Subscribe(client, "r/a", QoS::k1);
+  ASSERT_EQ(Payloads(client), std::vector<std::string>{"1"});
+  store_.TakePage(store_.other.last_scan, value, std::nullopt);
+  EXPECT_EQ(Payloads(client), std::vector<std::string>{"1"});
+}
+
 TEST_F(Sections, APageForASubscriptionThatHasEndedIsForNobody) {
   const auto client = rig_.Claim(Client("c"), {.expiry_s = 100});
   rig_.Subscribe(client, "r/+", QoS::k1);

@@ -436,7 +436,7 @@ void QueueDispatcher::Send(LedSession& session, const SessionRecord& record,
 void QueueDispatcher::AskForPage(LedSession& session, const SessionRecord& record) {
   if (record.replays.empty()) {
     // None is about to begin either, and no page waits.
-    if (session.client.in_log == 0 && !session.feed.page_asked) session.feed.live.reset();
+    if (session.subscribes_in_log == 0 && !session.feed.page_asked) session.feed.live.reset();
     return;
   }
   if (session.feed.page_asked || !AllSent(session, record)) return;

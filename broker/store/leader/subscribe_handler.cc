@@ -16,9 +16,6 @@ void SubscribeHandler::Subscribe(LedSession& session, std::vector<session::Subsc
   for (session::Subscription& subscription : asked) {
     const session::SubscriptionOptions options = subscription.options;
     const bool replay = context_.settings.retain_available && !subscription.shared();
-    if (replay && !context_.holds_all_retained() && session.feed.live == nullptr) {
-      session.feed.live = std::make_unique<LiveTopics>();
-    }
     // An existing subscription is owed every live message (G3), so it gets no new floor.
     const bool takes_floor = replay && subscription.wants_replay() &&
                              session.subscriptions.Find(subscription.text) == nullptr;
@@ -31,6 +28,9 @@ void SubscribeHandler::Subscribe(LedSession& session, std::vector<session::Subsc
     context_.lists.VisitRoute(session, subscription.text, [this](const RouteKey& route) {
       context_.ReportRoute(route, /*is_repeat=*/true);
     });
+    if (replay && !context_.holds_all_retained() && session.feed.live == nullptr) {
+      session.feed.live = std::make_unique<LiveTopics>();
+    }
     if (replay && options.retain_handling != session::RetainHandling::kDoNotSend) {
       LiveHold::Begin(session);
     }
