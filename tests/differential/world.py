@@ -56,6 +56,9 @@ class World(contextlib.ExitStack):
         self.await_state("1")
         # A resumed session carries markers before the bridge has subscribed again, if it does, and replayed retained values.
         self.loop.run(self.loop.patience_s / 3, self.line.has_subscribed)
+        if not all(bridge.get("notifications", True) for bridge in self.bridges):
+            # Only the state topic tells when TernMQ has exchanged two-way retained values, which takes a few quiet 250 ms.
+            self.loop.run(1.5)
         for side in SIDES * 2:
             self.cross(side)
 
