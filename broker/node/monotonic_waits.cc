@@ -19,6 +19,7 @@
 #include <cerrno>
 #include <chrono>
 #include <cstdarg>
+#include <cstddef>
 #include <ctime>
 
 namespace {
@@ -78,10 +79,21 @@ int WaitUntil(const timespec& deadline, Wait wait) {
   return error;
 }
 
-// glibc has no function that returns what pthread_condattr_setclock() has chosen.
+// glibc has no function that returns what pthread_condattr_setclock() has chosen. It keeps the
+// choice in one bit of the condition. Updates of glibc have moved that bit, so it is looked up in
+// the running library and not in its headers: no other bit is set in a new monotonic condition.
 bool IsMonotonic(const pthread_cond_t& condition) {
-  constexpr unsigned kMonotonicFlag = 2;
-  return (__atomic_load_n(&condition.__data.__wrefs, __ATOMIC_RELAXED) & kMonotonicFlag) != 0;
+  pthread_condattr_t attributes;
+  pthread_condattr_init(&attributes);
+  pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+  pthread_cond_t sample;
+  pthread_cond_init(&sample, &attributes);
+  const auto* mask = reinterpret_cast<const unsigned char*>(&sample);
+  const auto* bytes = reinterpret_cast<const unsigned char*>(&condition);
+  for (std::size_t i = 0; i < sizeof(sample); ++i) {
+    if (mask[i] != 0) return (__atomic_load_n(&bytes[i], __ATOMIC_RELAXED) & mask[i]) != 0;
+  }
+  return false;
 }
 
 }  // namespace
