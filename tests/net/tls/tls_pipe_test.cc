@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <ctime>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,18 @@ namespace tern::tls {
 namespace {
 
 using net::IoStatus;
+
+// What time() returns on this thread, unless it is 0.
+thread_local std::time_t frozen_second = 0;
+
+// Stops time(), so that a rate does not depend on the speed of the machine.
+class FrozenTime {
+ public:
+  FrozenTime() { frozen_second = std::time(nullptr); }
+  FrozenTime(const FrozenTime&) = delete;
+  FrozenTime& operator=(const FrozenTime&) = delete;
+  ~FrozenTime() { frozen_second = 0; }
+};
 
 class TlsPipeBase {
  protected:
@@ -150,26 +163,36 @@ TEST_P(TlsPipeTest, RecordsFitTheBufferOfASmallDevice) {
   EXPECT_EQ(pair.client.Receive(), text);
 }
 
-TEST_P(TlsPipeTest, APeerProvesFastAlsoByManyShortWrites) {
-  TlsPair pair(options_, {.version = GetParam()});
-  pair.Shake();
+// Writes that many bytes in short pieces, and returns whether the last piece was a single record.
+bool RecordsAreLargeAfter(std::size_t bytes, TlsPair& pair) {
   std::string text(12'000, 'x');
   const iovec entry{text.data(), text.size()};
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
-  std::size_t written = 0;
-  for (std::size_t record_bytes = 0; record_bytes < text.size(); written += text.size()) {
-    ASSERT_LT(std::chrono::steady_clock::now(), deadline);
-    ASSERT_EQ(pair.pipe->Write({&entry, 1}).bytes, text.size());
+  std::size_t record_bytes = 0;
+  for (std::size_t written = 0; written < bytes; written += text.size()) {
+    EXPECT_EQ(pair.pipe->Write({&entry, 1}).bytes, text.size());
     const std::string wire = pair.far.Receive();
     record_bytes =
         256U * static_cast<std::uint8_t>(wire.at(3)) + static_cast<std::uint8_t>(wire.at(4));
   }
-  EXPECT_GT(written, 8'000'000U);
+  return record_bytes >= text.size();
+}
+
+TEST_P(TlsPipeTest, APeerProvesFastAlsoByManyShortWrites) {
+  TlsPair pair(options_, {.version = GetParam()});
+  pair.Shake();
+  const FrozenTime frozen;
+  EXPECT_FALSE(RecordsAreLargeAfter(7'900'000, pair));
+  ++frozen_second;
+  EXPECT_FALSE(RecordsAreLargeAfter(7'900'000, pair)) << "each second is counted by itself";
+  EXPECT_TRUE(RecordsAreLargeAfter(200'000, pair));
+  ++frozen_second;
+  EXPECT_TRUE(RecordsAreLargeAfter(24'000, pair));
 }
 
 TEST_P(TlsPipeTest, NoByteIsLostWhenTheRecordsOfAFastPeerGrow) {
   TlsPair pair(options_, {.version = GetParam()});
   pair.Shake();
+  const FrozenTime frozen;
   std::string text;
   while (text.size() < 1'000'000) text += std::to_string(text.size());
   for (int i = 0; i < 20; ++i) {
@@ -336,3 +359,11 @@ TEST_F(TlsPolicyTest, ClientsThatShowWhoTheyAreGetNoTickets) {
 
 }  // namespace
 }  // namespace tern::tls
+
+// Replaces the C library's function in this program.
+extern "C" std::time_t time(std::time_t* result) noexcept {
+  timespec now{.tv_sec = tern::tls::frozen_second, .tv_nsec = 0};
+  if (now.tv_sec == 0) clock_gettime(CLOCK_REALTIME_COARSE, &now);
+  if (result != nullptr) *result = now.tv_sec;
+  return now.tv_sec;
+}
