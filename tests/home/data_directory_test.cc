@@ -23,7 +23,10 @@ class DataDirectoryTest : public testing::Test {
     root_ = mkdtemp(name.data());
     folder_ = MakeFolder("a");
   }
-  ~DataDirectoryTest() override { fs::remove_all(root_); }
+  ~DataDirectoryTest() override {
+    Close();
+    fs::remove_all(root_);
+  }
 
   fs::path MakeFolder(const std::string& name) const {
     fs::create_directory(root_ / name);
