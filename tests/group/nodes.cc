@@ -321,12 +321,16 @@ Node* Cluster::Leader(std::uint32_t group) {
 }
 
 bool Cluster::Commit(std::uint32_t group, const std::string& command) {
+  return CommitBatch(group, {Text(command)});
+}
+
+bool Cluster::CommitBatch(std::uint32_t group, const std::vector<SharedBytes>& commands) {
   return Until([&] {
     Node* const leader = Leader(group);
     if (leader == nullptr) return false;
-    const std::uint64_t tag = ++last_tag_;
-    const SharedBytes commands[] = {Text(command)};
-    if (leader->host().Propose(GroupId(group), commands, Tag(tag)) != raft::Refusal::kNone) {
+    const Tag first(last_tag_ + 1);
+    const std::uint64_t tag = last_tag_ += commands.size();
+    if (leader->host().Propose(GroupId(group), commands, first) != raft::Refusal::kNone) {
       return false;
     }
     RowsMachine::Board& board = leader->board(group);
@@ -346,17 +350,7 @@ bool Cluster::CommitMany(std::uint32_t group, const std::string& prefix, int fro
       commands.push_back(Text(prefix + std::to_string(next) + "=" + value));
       bytes += commands.back().size() + raft::Entry::kOverheadBytes;
     }
-    Node* leader = nullptr;
-    const Tag first(last_tag_ + 1);
-    last_tag_ += commands.size();
-    const bool taken = Until([&] {
-      leader = Leader(group);
-      return leader != nullptr &&
-             leader->host().Propose(GroupId(group), commands, first) == raft::Refusal::kNone;
-    });
-    if (!taken || !Until([&] { return leader->board(group).answered.contains(last_tag_); })) {
-      return false;
-    }
+    if (!CommitBatch(group, commands)) return false;
   }
   return true;
 }

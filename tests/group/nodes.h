@@ -160,6 +160,9 @@ class Cluster {
   bool Agree(std::uint32_t group);
 
  private:
+  // Proposes the commands again whenever a change of leader drops them.
+  bool CommitBatch(std::uint32_t group, const std::vector<SharedBytes>& commands);
+
   ClusterOptions options_;
   std::filesystem::path folder_;
   peer::SimulatedNet net_;
