@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/session/client.h"
 #include "tests/session/rig.h"
 
 namespace tern::session {
@@ -126,6 +127,25 @@ TEST(Qos2RepeatOfDurableClient, IsAnsweredLikeAFirstCopyThatIsStillBeingStored) 
   rig.GoOn();
   EXPECT_TRUE(writer.TakeAck().has_value());
   EXPECT_TRUE(writer.TakeAck().has_value());
+}
+
+TEST(Qos2RepeatOfDurableClient, AReleaseThatTwoShardLeadersApplyIsASuccess) {
+  Rig rig;
+  Peer& writer = rig.Connect("writer", mqtt::Version::k5, false, 100);
+  const net::ConnectionHandle connection = rig.sessions().clients().back()->handle();
+  const auto release = [&](mqtt::PacketId packet_id) {
+    writer.Ack(PacketType::kPubrel, packet_id);
+    return writer.TakeAck().value().reason;
+  };
+  EXPECT_EQ(release(9), Reason::kPacketIdentifierNotFound);
+  writer.Publish("q", "m", QoS::k2);
+  const mqtt::PacketId packet_id = writer.TakeAck().value().packet_id;
+  // The first leader's response is lost, and the second leader no longer has the identifier.
+  rig.HoldStore();
+  writer.Ack(PacketType::kPubrel, packet_id);
+  rig.sessions().events().OnQos2Released(connection, packet_id, Reason::kPacketIdentifierNotFound);
+  rig.Settle();
+  EXPECT_EQ(writer.TakeAck().value().reason, Reason::kSuccess);
 }
 
 TEST(Qos2RepeatOfEphemeralClient, IsNotAcknowledgedBeforeTheFirstCopyIsStored_G1) {

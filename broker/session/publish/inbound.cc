@@ -308,11 +308,24 @@ void Inbound::OnPubrel(mqtt::PacketId packet_id) {
   // Forgotten now: the store sees a publish that is pipelined behind this PUBREL as a new one.
   const bool is_known = state().received.Erase(packet_id);
   if (client.is_durable && !state_->unstored.Erase(packet_id)) {
-    state_->unreleased.Erase(packet_id);
+    if (!state_->unreleased.Erase(packet_id) && !is_known) ++state_->unknown_releases;
     return client.sessions.store().ReleaseQos2(client.handle(), packet_id);
   }
   SendAck(client.connection, client.terms.version, PacketType::kPubcomp, packet_id,
           is_known ? Reason::kSuccess : Reason::kPacketIdentifierNotFound);
+}
+
+// A release that is sent again to a new shard leader may find that the first attempt has removed
+// its identifier. The client would take that for the failure of a message that was delivered.
+void Inbound::OnReleased(mqtt::PacketId packet_id, Reason reason) {
+  if (reason == Reason::kPacketIdentifierNotFound) [[unlikely]] {
+    if (state().unknown_releases == 0) {
+      reason = Reason::kSuccess;
+    } else {
+      --state_->unknown_releases;
+    }
+  }
+  SendAck(owner().connection, owner().terms.version, PacketType::kPubcomp, packet_id, reason);
 }
 
 // Flow control

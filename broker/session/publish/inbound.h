@@ -35,6 +35,8 @@ class Inbound {
 
   void OnPublish(const mqtt::Frame& frame);
   void OnPubrel(mqtt::PacketId packet_id);
+  // The store has answered the PUBREL of a durable session.
+  void OnReleased(mqtt::PacketId packet_id, mqtt::Reason reason);
   // Retains and routes the broker's own message, on any topic and without an acknowledgement.
   void PublishRetained(const mqtt::MessageView& message, const SharedBytes& shared_payload = {});
   // Stops waiting for hooks and the store, and acknowledges nothing that waits.
@@ -91,6 +93,7 @@ class Inbound {
     PacketIdSet unreleased;  // by earlier connections of a durable session
     PacketIdSet unstored;    // of a durable session: received, and dropped by a hook
     InboundAliases aliases;
+    std::uint32_t unknown_releases = 0;  // unanswered PUBRELs for identifiers that were in no set
     std::uint16_t bridge_window = 0;
     bool is_paused = false;
     bool awaits_idle = false;

@@ -1,7 +1,6 @@
 #include "broker/session/reactor/store_dispatcher.h"
 
 #include "broker/session/client.h"
-#include "broker/session/send.h"
 #include "broker/session/sessions.h"
 
 namespace tern::session {
@@ -80,10 +79,7 @@ void StoreDispatcher::FinishRetained(Ticket ticket, Reason reason, const Retaine
 
 void StoreDispatcher::OnQos2Released(ConnectionHandle connection, std::uint16_t packet_id,
                                      Reason reason) {
-  if (Client* client = sessions_.Find(connection)) {
-    SendAck(client->connection, client->terms.version, mqtt::PacketType::kPubcomp, packet_id,
-            reason);
-  }
+  if (Client* client = sessions_.Find(connection)) client->inbound.OnReleased(packet_id, reason);
 }
 
 // A bridge has no window while its remote broker is away. The store then sends it only QoS 0 and
