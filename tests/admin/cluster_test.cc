@@ -135,6 +135,29 @@ TEST_F(ThreeNodes, ASessionIsReadOnItsShardLeader) {
   EXPECT_EQ(a().Call(rpc::GetSession, {}, session).kind(), Kind::kUnavailable);
 }
 
+TEST_F(ThreeNodes, ACallFollowsAShardLeaderThatMovesMeanwhileForALimitedTime) {
+  std::string called;
+  Add(
+      rpc::GetSession,
+      [&](const std::string& name, const auto&, auto&) {
+        called += name;
+        if (name == "c") return Outcome();
+        if (name == "b") shard_leader_ = "c";
+        return ReportNoShardLeader();
+      },
+      OnShardLeader());
+  v1::Session session;
+  EXPECT_TRUE(a().Call(rpc::GetSession, {}, session).done());
+  EXPECT_EQ(called, "bc");
+
+  cut_ = "c";
+  EXPECT_EQ(a().Call(rpc::GetSession, {}, session).kind(), Kind::kUnavailable);
+  EXPECT_EQ(called, "bcc") << "a call whose reply is lost may have changed something";
+
+  shard_leader_ = "a";
+  EXPECT_THAT(a().Call(rpc::GetSession, {}, session).sentence(), HasSubstr("has no leader"));
+}
+
 TEST_F(ThreeNodes, APeerReachesNoClusterHandler) {
   nodes_.at("b").Add(rpc::ListHooks, nullptr,
                      [](Cluster&, const auto&, auto&) { return Outcome(); });

@@ -237,9 +237,7 @@ Outcome ExportShard(const Cluster& cluster, const v1::ExportShardRequest& reques
     if (request.shard() < request.shards()) return ReportNoShardLeader();  // Another node is ahead.
     return {Kind::kInvalid, "shard: expected less than " + std::to_string(cluster.shards())};
   }
-  std::vector<std::string> leaders;
-  Outcome found = cluster.AwaitLeaders({request.shard()}, 1, leaders);
-  return found.done() ? cluster.CallNode(leaders[0], rpc::ExportShard, request, response) : found;
+  return cluster.CallShardLeader(request.shard(), rpc::ExportShard, request, response);
 }
 
 struct MessageSlice {

@@ -109,6 +109,19 @@ void Cluster::Run(const char* method, const std::vector<Target>& targets, Second
   }
 }
 
+Outcome Cluster::RunOnShardLeader(absl::FunctionRef<std::uint32_t()> get_shard, const char* method,
+                                  const Message& request, Message& response) const {
+  const auto deadline = std::chrono::steady_clock::now() + kTransferTimeout;
+  for (;; std::this_thread::sleep_for(kRetryPause)) {
+    std::vector<std::string> leaders;
+    if (Outcome found = AwaitLeaders({get_shard()}, 1, leaders); !found.done()) return found;
+    Outcome outcome;
+    Run(method, {{&leaders.front(), &request, &response, &outcome}}, kCallTimeout);
+    const bool has_moved = outcome.sentence() == ReportNoShardLeader().sentence();
+    if (!has_moved || std::chrono::steady_clock::now() >= deadline) return outcome;
+  }
+}
+
 // Invariant: a change is sent again only if it is known not to have been proposed.
 Outcome Cluster::RunOnDirectoryLeader(const char* method, const Message& request,
                                       Message& response) const {

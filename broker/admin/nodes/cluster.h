@@ -8,6 +8,8 @@
 // Life: all methods are added before the first call. Calls block, and need the node's loops to run.
 #pragma once
 
+#include <absl/functional/function_ref.h>
+
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -99,12 +101,18 @@ class Cluster {
     return outcome;
   }
 
+  // These two follow a leader transfer: a node handler that returns ReportNoShardLeader() is called
+  // again, so it must have changed nothing.
   template <typename Request, typename Response>
   Outcome CallShardLeader(const std::string& client_id, Method<Request, Response> method,
                           const Request& request, Response& response) const {
-    std::vector<std::string> leaders;
-    Outcome found = FindClientLeaders({client_id}, leaders);
-    return found.done() ? CallNode(leaders.front(), method, request, response) : found;
+    const auto get_shard = [&] { return map_.ShardOfClient(client_id, shards_); };
+    return RunOnShardLeader(get_shard, method.name, request, response);
+  }
+  template <typename Request, typename Response>
+  Outcome CallShardLeader(std::uint32_t shard, Method<Request, Response> method,
+                          const Request& request, Response& response) const {
+    return RunOnShardLeader([shard] { return shard; }, method.name, request, response);
   }
 
   // For a change of group 0; waits out an election. kUnavailable means that nothing was changed,
@@ -169,6 +177,9 @@ class Cluster {
 
   [[nodiscard]] const admin::Call& GetMethod(const char* method) const;
   void Run(const char* method, const std::vector<Target>& targets, Seconds timeout) const;
+  // `get_shard` is asked before each attempt, because a split moves clients.
+  Outcome RunOnShardLeader(absl::FunctionRef<std::uint32_t()> get_shard, const char* method,
+                           const Message& request, Message& response) const;
   Outcome RunOnDirectoryLeader(const char* method, const Message& request, Message& response) const;
 
   const std::string self_;
