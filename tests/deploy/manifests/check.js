@@ -4,9 +4,9 @@
 // Usage: node check.js < LIST        a JSON list of {"set": NAME, "manifest": OBJECT}; one line for each problem
 'use strict'
 
+const { spawnSync } = require('child_process')
 const fs = require('fs')
 const path = require('path')
-const ts = require('typescript')
 
 const modules = process.env.NODE_PATH
 
@@ -24,7 +24,7 @@ for (const { set, manifest } of JSON.parse(fs.readFileSync(0, 'utf8'))) {
   const where = `${set}: ${kind} ${manifest.metadata && manifest.metadata.name}`
   const from = `${packageOf(apiVersion)}/${kind}`
   try {
-    const Model = require(from)[kind]
+    const Model = require(path.join(modules, `${from}.js`))[kind]
     new Model(manifest).validate()
   } catch (error) {
     problems.push(`${where}: ${error.message}`)
@@ -32,22 +32,22 @@ for (const { set, manifest } of JSON.parse(fs.readFileSync(0, 'utf8'))) {
   }
   const number = places.push(where) - 1
   // One line each, so that a line number tells the manifest.
-  lines.push(`import { I${kind} as T${number} } from ${JSON.stringify(from)}; ` +
+  lines.push(`import type { I${kind} as T${number} } from ${JSON.stringify(from)}; ` +
              `export const m${number}: T${number} = ${JSON.stringify(manifest)};`)
 }
 
-const source = path.join(path.dirname(modules), `manifests-${process.pid}.ts`)
+const source = path.join(path.dirname(modules), `manifests-${process.pid}.mts`)
 fs.writeFileSync(source, lines.join('\n'))
 try {
-  const program = ts.createProgram([source], {
-    strict: true, noEmit: true, skipLibCheck: true, module: ts.ModuleKind.CommonJS, types: [],
-    moduleResolution: ts.ModuleResolutionKind.Node10, target: ts.ScriptTarget.ES2020
-  })
-  for (const diagnostic of ts.getPreEmitDiagnostics(program)) {
-    const text = ts.flattenDiagnosticMessageText(diagnostic.messageText, ' ')
-    const line = diagnostic.file ? diagnostic.file.getLineAndCharacterOfPosition(diagnostic.start).line : -1
-    problems.push(`${places[line] || 'types'}: ${text}`)
+  const options = ['--ignoreConfig', '--strict', '--noEmit', '--skipLibCheck', '--module', 'nodenext', '--pretty', 'false']
+  const tsc = spawnSync(path.join(modules, '.bin/tsc'), [...options, source], { encoding: 'utf8' })
+  // Further lines of a diagnostic are indented.
+  const diagnostics = tsc.stdout.split(/\n(?! )/).filter(text => text)
+  for (const text of diagnostics) {
+    const [, line] = text.match(/^[^(]*manifests-\d+\.mts\((\d+),/) || []
+    problems.push(`${places[line - 1] || 'types'}: ${text.replace(/\s+/g, ' ')}`)
   }
+  if (tsc.status !== 0 && diagnostics.length === 0) problems.push(`tsc failed: ${tsc.error || tsc.stderr}`)
 } finally {
   fs.unlinkSync(source)
 }
