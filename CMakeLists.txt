@@ -1,13 +1,16 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(ternmq VERSION 0.9.0 LANGUAGES C CXX)
 
 if(NOT CMAKE_SIZEOF_VOID_P EQUAL 8)
   message(FATAL_ERROR "TernMQ needs a 64-bit system (amd64 or arm64), and this compiler builds 32-bit programs.")
 endif()
 
-set(CMAKE_CXX_STANDARD 20)
+include(tools/cmake/toolchain.cmake)
+
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 # Assertions of ours (TERN_CHECK) do not depend on NDEBUG.
@@ -75,10 +78,11 @@ target_include_directories(tern_options INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_options(tern_options INTERFACE
   -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wcast-align
   -Wconversion -Wno-sign-conversion -Wnull-dereference -Wextra-semi
+  -Wno-cpp  # Debian 12's Abseil includes <ciso646>, which has a #warning.
   $<$<BOOL:${TERN_WERROR}>:-Werror>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  # g++ 12 reports null dereferences and array bounds that inlining of the standard library makes up.
-  target_compile_options(tern_options INTERFACE -Wno-null-dereference -Wduplicated-cond -Wlogical-op)
+  # After inlining, g++ finds null dereferences in the standard library, and overflows in Abseil's B-tree, that cannot happen.
+  target_compile_options(tern_options INTERFACE -Wno-null-dereference -Wno-array-bounds -Wduplicated-cond -Wlogical-op)
   # In a unity build it takes every source for a header.
   target_compile_options(tern_options INTERFACE $<$<BOOL:${CMAKE_UNITY_BUILD}>:-Wno-subobject-linkage>)
 endif()

@@ -378,9 +378,7 @@ QuotaEdit MakeQuotaEdit(const tenancy::Quotas& quotas) {
 }
 
 auth::AccessRule MakeRule(auth::Access access, std::string filter) {
-  const bool pattern = filter.find("%u") != std::string::npos ||
-                       filter.find("%c") != std::string::npos ||
-                       filter.find("%t") != std::string::npos;
+  const bool pattern = filter.contains("%u") || filter.contains("%c") || filter.contains("%t");
   return {access, std::move(filter), pattern};
 }
 

@@ -55,8 +55,7 @@ std::vector<AddressRange> ListUnmodifiedMappings() {
       char dash = 0;
       std::string permissions;
       std::istringstream(line) >> std::hex >> mapping.begin >> dash >> mapping.end >> permissions;
-      is_unmodified =
-          (permissions == "r--p" || permissions == "r-xp") && line.find(" /") != std::string::npos;
+      is_unmodified = (permissions == "r--p" || permissions == "r-xp") && line.contains(" /");
     }
   }
   return mappings;

@@ -97,8 +97,7 @@ std::string DescribeMissingGrant(const std::vector<RuleSource>& sources, const N
   }
   std::string text = "denied: no rule allows it";
   if (!asked.empty()) text += " in " + asked;
-  if (HasWildcardName(names) || names.user_name.find('/') != std::string_view::npos ||
-      names.client_id.find('/') != std::string_view::npos) {
+  if (HasWildcardName(names) || names.user_name.contains('/') || names.client_id.contains('/')) {
     text += "; %u and %c grant nothing to a name with +, # or /";
   }
   return text;

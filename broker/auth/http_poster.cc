@@ -103,7 +103,7 @@ void HttpPoster::ApplyServerName() {
   connect_to_ = "::" + host + ':';
   host_header_ = "Host: " + host + (port.empty() ? "" : ":") + port;
   const std::string& name = options_.server_name;
-  set_part(CURLUPART_HOST, name.find(':') == std::string::npos ? name : '[' + name + ']');
+  set_part(CURLUPART_HOST, name.contains(':') ? '[' + name + ']' : name);
   options_.url = GetUrlPart(url.get(), CURLUPART_URL);
 }
 

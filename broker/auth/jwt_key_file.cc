@@ -87,9 +87,8 @@ bool IsDerPrivateKey(std::string_view der) {
 }
 
 bool HasKeyMarker(std::string_view bytes) {
-  return std::ranges::any_of(kKeyMarkers, [bytes](std::string_view marker) {
-    return bytes.find(marker) != std::string_view::npos;
-  });
+  return std::ranges::any_of(kKeyMarkers,
+                             [bytes](std::string_view marker) { return bytes.contains(marker); });
 }
 
 // Finds keys that are truncated, quoted, or part of other text such as KEY=MIIB...
@@ -139,7 +138,7 @@ std::string ReadPemBlock(std::string_view block, bool& in_chain, JwtKeys& keys) 
 std::string ReadPemKeys(std::string_view text, JwtKeys& keys, std::vector<std::string>& skipped) {
   constexpr std::string_view kBegin = "-----BEGIN ";
   constexpr std::string_view kEnd = "-----END ";
-  if (text.find("PRIVATE KEY-----") != std::string_view::npos) return kPrivateKeyProblem;
+  if (text.contains("PRIVATE KEY-----")) return kPrivateKeyProblem;
   const std::size_t keys_before = keys.keys.size();
   std::string outside(text.substr(0, text.find(kBegin)));
   text.remove_prefix(outside.size());
@@ -183,7 +182,7 @@ std::optional<std::string> ReadSupportedKey(std::string_view bytes, JwtKeys& key
                                             std::vector<std::string>& skipped) {
   const std::string text = NormalizeText(bytes);
   if (text.starts_with('{') && nlohmann::json::accept(text)) return ReadJwks(text, keys, skipped);
-  if (text.find("-----BEGIN ") != std::string::npos) return ReadPemKeys(text, keys, skipped);
+  if (text.contains("-----BEGIN ")) return ReadPemKeys(text, keys, skipped);
   if (auto key = ParseBinaryPublicKey(bytes)) {
     if (!Trim(GetBytesAfterDer(bytes)).empty()) {
       skipped.emplace_back("data after the first DER key is skipped; use PEM for several keys");

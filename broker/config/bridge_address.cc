@@ -37,7 +37,7 @@ std::optional<std::string> ParseUrlAuthority(std::string_view text, BridgeAddres
     const std::size_t close = text.find(']');
     if (close == std::string_view::npos) return "expected ']' after the IPv6 address";
     address.host = ToLowerCase(text.substr(1, close - 1));
-    if (address.host.find(':') == std::string::npos || !IsNumericAddress(address.host)) {
+    if (!address.host.contains(':') || !IsNumericAddress(address.host)) {
       return "expected an IPv6 address in the brackets";
     }
     text.remove_prefix(close + 1);
@@ -75,7 +75,7 @@ std::optional<std::string> ParseBridgeAddress(std::string_view url, BridgeAddres
   if (scheme == kUrlSchemes.end()) return "expected the scheme mqtt, mqtts, ws or wss";
 
   const std::string_view authority = rest.substr(0, rest.find_first_of("/?"));
-  if (authority.find('@') != std::string_view::npos) {
+  if (authority.contains('@')) {
     return "a URL cannot contain credentials; use user_name and password_file";
   }
   BridgeAddress parsed;

@@ -13,9 +13,8 @@ namespace tern::config {
 
 bool EntryChecker::WasRejected(const std::string& key) const {
   const std::string mention = ": " + key + ": ";
-  return std::ranges::any_of(parse_problems_, [&](const std::string& problem) {
-    return problem.find(mention) != std::string::npos;
-  });
+  return std::ranges::any_of(parse_problems_,
+                             [&](const std::string& problem) { return problem.contains(mention); });
 }
 
 std::string EntryChecker::FindOrigin(std::string key) const {

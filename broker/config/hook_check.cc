@@ -92,7 +92,7 @@ std::optional<std::string> ParseUrlHost(const std::string& url) {
   if (!std::ranges::all_of(url, [](char c) { return c > ' ' && c <= '~'; })) return std::nullopt;
   const std::string rest = RedactUrl(url).substr(url.find("://") + 3);
   const std::string authority = rest.substr(0, rest.find_first_of("/?#"));
-  const bool has_port = authority.find(':') != std::string::npos && !authority.ends_with(']');
+  const bool has_port = authority.contains(':') && !authority.ends_with(']');
   return ParseServiceHost(has_port ? authority : authority + ":80");
 }
 

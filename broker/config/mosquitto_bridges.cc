@@ -51,7 +51,7 @@ std::optional<BridgeTopic> ParseTopicLine(std::string_view rest) {
 std::string FormatBridgeUrl(std::string_view address, bool tls) {
   const std::size_t colon = address.rfind(':');
   const std::string_view host = address.substr(0, colon);
-  const bool needs_brackets = host.find(':') != std::string_view::npos && !host.starts_with('[');
+  const bool needs_brackets = host.contains(':') && !host.starts_with('[');
   return std::string(tls ? "mqtts://" : "mqtt://")
       .append(needs_brackets ? "[" : "")
       .append(host)

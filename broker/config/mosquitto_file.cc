@@ -43,7 +43,7 @@ std::optional<std::string_view> FindChoice(std::string_view choices, std::string
 // Whether each line with this key adds something, instead of replacing a value.
 bool IsRepeatableKey(std::string_view key) {
   return key == "log_type" || key == "log_dest" || key == "websockets_origin" || key == "topic" ||
-         key == "address" || key.ends_with('*') || key.find("plugin") != std::string_view::npos;
+         key == "address" || key.ends_with('*') || key.contains("plugin");
 }
 
 // Whether the key names a file that decides who may connect, or do what.
@@ -128,7 +128,7 @@ class MosquittoParser {
   }
 
   void ReportUnknownKey(const MosquittoOption& option, std::string_view first_word) {
-    if (first_word.find(kNoBreakSpace) != std::string_view::npos) {
+    if (first_word.contains(kNoBreakSpace)) {
       report_.AddProblem(option, kNoBreakSpaceAdvice);
       return;
     }
@@ -149,7 +149,7 @@ class MosquittoParser {
       report_.AddProblem(option, "has no value");
       return false;
     }
-    if (rest.find('\0') != std::string_view::npos) {
+    if (rest.contains('\0')) {
       report_.AddProblem(option, "contains a zero byte");
       return false;
     }
@@ -314,14 +314,13 @@ bool IsMosquittoConfiguration(const std::filesystem::path& file, std::string_vie
     if (first_line.empty()) first_line = line;
   });
   const bool named_yaml = file.extension() == ".yaml" || file.extension() == ".yml";
-  const bool named_mosquitto =
-      !named_yaml && file.filename().string().find("mosquitto") != std::string::npos;
+  const bool named_mosquitto = !named_yaml && file.filename().string().contains("mosquitto");
   // The stock file of Mosquitto's image has only comments.
   if (first_line.empty()) return named_mosquitto;
   std::string_view rest = first_line;
   const std::string_view word = TakeWord(rest);
-  if (!IsKeyCharacter(word.front()) || word.find(':') != std::string_view::npos ||
-      word.find('\0') != std::string_view::npos || rest.starts_with(':')) {
+  if (!IsKeyCharacter(word.front()) || word.contains(':') || word.contains('\0') ||
+      rest.starts_with(':')) {
     return false;
   }
   return FindMosquittoKey(word) != nullptr || named_mosquitto || file.extension() == ".conf";

@@ -39,7 +39,7 @@ void AppendNumericAddress(const sockaddr* address, std::vector<std::string>& add
     return;
   }
   std::string text = buffer.data();
-  if (text.find('%') != std::string::npos) return;
+  if (text.contains('%')) return;
   if (std::ranges::find(addresses, text) == addresses.end()) addresses.push_back(std::move(text));
 }
 

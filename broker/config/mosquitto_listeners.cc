@@ -191,9 +191,7 @@ class ListenerTranslator {
     if (const MosquittoOption* domain = section.Find("socket_domain"); domain && !hosts.empty()) {
       const bool ipv6 = domain->text == "ipv6";
       if (hosts.front() == "*") hosts = {"0.0.0.0", "::"};
-      std::erase_if(hosts, [ipv6](const std::string& host) {
-        return (host.find(':') != std::string::npos) != ipv6;
-      });
+      std::erase_if(hosts, [ipv6](const std::string& host) { return host.contains(':') != ipv6; });
       if (hosts.empty()) report_.AddProblem(*domain, "the listener has no address of this kind");
     }
     // A reload compares listeners by position.
@@ -333,9 +331,8 @@ class ListenerTranslator {
   void CheckProtocolVersions(const MosquittoOption* option) {
     if (option == nullptr) return;
     const std::string_view versions = StripComment(option->text);
-    if (std::ranges::all_of(std::string_view("345"), [versions](char version) {
-          return versions.find(version) != std::string_view::npos;
-        })) {
+    if (std::ranges::all_of(std::string_view("345"),
+                            [versions](char version) { return versions.contains(version); })) {
       return;
     }
     report_.AddProblem(*option,

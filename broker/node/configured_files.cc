@@ -30,9 +30,7 @@ bool AcceptsUnverifiedNames(const config::Settings& settings, const config::List
 
 // A bridge's local_user needs no password.
 bool HasRulesForUserNames(const auth::AclFile& file, const std::vector<config::Bridge>& bridges) {
-  const auto names_user = [](const auth::AccessRule& rule) {
-    return rule.filter.find("%u") != std::string::npos;
-  };
+  const auto names_user = [](const auth::AccessRule& rule) { return rule.filter.contains("%u"); };
   return std::ranges::any_of(file.patterns.rules(), names_user) ||
          std::ranges::any_of(file.users, [&](const auto& section) {
            return std::ranges::find(bridges, section.first, &config::Bridge::local_user) ==

@@ -84,7 +84,7 @@ void ExpiryWatch::Poll() {
   }
   for (const auto& [use, path] : paths_) {
     const File& file = files_.at(path);
-    add(use, use.setting.find("crl") == std::string::npos ? file.certificates : file.crls);
+    add(use, use.setting.contains("crl") ? file.crls : file.certificates);
   }
   {
     const std::scoped_lock lock(mutex_);

@@ -106,7 +106,7 @@ std::string PercentEncodeTopic(std::string_view topic) {
   std::string out;
   for (const char c : topic) {
     const auto byte = static_cast<unsigned char>(c);
-    if (absl::ascii_isalnum(byte) || std::string_view("/-._~").find(c) != std::string_view::npos) {
+    if (absl::ascii_isalnum(byte) || std::string_view("/-._~").contains(c)) {
       out += c;
     } else {
       out += {'%', kDigits[byte >> 4U], kDigits[byte & 15U]};

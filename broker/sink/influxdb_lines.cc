@@ -34,7 +34,7 @@ std::optional<std::string> CheckUnquoted(std::string_view text) {
     }
   }
   // InfluxDB's storage engine separates series and field with it.
-  if (text.find("#!~#") != std::string_view::npos) return "contains #!~#";
+  if (text.contains("#!~#")) return "contains #!~#";
   return std::nullopt;
 }
 
@@ -42,7 +42,7 @@ std::optional<std::string> CheckMeasurement(std::string_view text) {
   if (text.empty()) return "is empty";
   // InfluxDB would acknowledge the line as a comment, or drop the tab.
   if (text.front() == '#' || text.front() == '\t') return "begins with # or a tab";
-  if (text.find('\\') != std::string_view::npos) return "contains a backslash";
+  if (text.contains('\\')) return "contains a backslash";
   return CheckUnquoted(text);
 }
 
@@ -117,14 +117,13 @@ std::optional<std::string> InfluxdbLines::Configure(const config::SinkInfluxdb& 
   for (const auto& [name, text] : settings.fields) {
     if (name != kAllKeys) continue;
     if (auto problem = templates_.Add(text)) return "fields.*: " + *problem;
-    if (text.find("{payload") == std::string::npos && text.find("{property/") == std::string::npos)
+    if (!text.contains("{payload") && !text.contains("{property/"))
       return R"(fields.*: expected a JSON object, such as "{payload}" or "{payload/values}")";
     flattener_.emplace();
   }
   if (auto problem = ConfigureTypes(settings)) return "types." + *problem;
   const std::string_view time = settings.time.empty() ? "{time}" : std::string_view(settings.time);
-  if (time.find('{') == std::string_view::npos)
-    return R"(time: needs a placeholder, such as "{payload/ts}")";
+  if (!time.contains('{')) return R"(time: needs a placeholder, such as "{payload/ts}")";
   if (auto problem = templates_.Add(time, FindType(types_, "time"))) return "time: " + *problem;
   return std::nullopt;
 }

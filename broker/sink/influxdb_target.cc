@@ -19,7 +19,7 @@ std::optional<std::string> ReadTokenFile(const std::string& path, HttpClient::He
   if (std::ranges::any_of(token, absl::ascii_iscntrl)) {
     return "influxdb.token_file: " + path + ": expected a token or USER:PASSWORD";
   }
-  const bool has_user = token.find(':') != std::string::npos;
+  const bool has_user = token.contains(':');
   headers.push_back("Authorization: " +
                     (has_user ? EncodeBasicCredentials(token) : "Token " + token));
   return std::nullopt;

@@ -82,7 +82,7 @@ std::string RotateSqlList(std::string list, std::size_t count) {
 std::string QuoteSql(std::string_view text, std::string_view doubled) {
   std::string quoted(1, doubled[0]);
   for (const char character : text) {
-    quoted.append(doubled.find(character) == std::string_view::npos ? 1 : 2, character);
+    quoted.append(doubled.contains(character) ? 2 : 1, character);
   }
   return quoted + doubled[0];
 }
@@ -114,8 +114,8 @@ std::optional<std::string> PostgresqlConnection::CheckUrl(const std::string& url
   // libpq takes a password with a slash for the port and the database, which its errors quote.
   const std::string_view path = std::string_view(url).substr(0, url.find('?'));
   const std::size_t at = path.rfind('@');
-  bool has_password = path.find("://") != std::string::npos && at != std::string::npos &&
-                      path.find(':', path.find(':') + 1) < at;
+  bool has_password =
+      path.contains("://") && at != std::string::npos && path.find(':', path.find(':') + 1) < at;
   for (const PQconninfoOption* option = options.get(); option->keyword != nullptr; ++option) {
     has_password |= option->val != nullptr && option->dispchar[0] == '*';
   }

@@ -13,8 +13,7 @@ constexpr std::string_view kCopyNull = "\\N";
 void AppendCopyText(std::string& out, std::string_view text) {
   constexpr std::string_view kSpecial = "\\\t\n\r";
   // Few values need an escape, and these searches are vectorized.
-  if (std::ranges::all_of(
-          kSpecial, [&](char special) { return text.find(special) == std::string_view::npos; })) {
+  if (std::ranges::all_of(kSpecial, [&](char special) { return !text.contains(special); })) {
     out += text;
     return;
   }

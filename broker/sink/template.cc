@@ -169,7 +169,7 @@ std::optional<std::string> ReadSecretFile(const std::string& path, std::string& 
   const std::string text = DecodeText(*bytes);
   std::string_view rest = text;
   secret = TakeLine(rest);
-  if (secret.empty() || secret.find('\0') != std::string::npos || !Trim(rest).empty()) {
+  if (secret.empty() || secret.contains('\0') || !Trim(rest).empty()) {
     return path + ": expected exactly one line of text";
   }
   return std::nullopt;

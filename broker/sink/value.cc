@@ -42,8 +42,7 @@ void AppendJsonString(std::string& out, std::string_view text) {
 }
 
 std::string_view ReplaceNul(const Value& value, std::string& buffer) {
-  if (value.kind != Value::Kind::kText || value.text.find('\0') == std::string_view::npos)
-    return value.text;
+  if (value.kind != Value::Kind::kText || !value.text.contains('\0')) return value.text;
   buffer.clear();
   for (const char& each : value.text)
     buffer += each == '\0' ? "\uFFFD" : std::string_view(&each, 1);

@@ -63,7 +63,7 @@ struct Stream {
   bool keeps_qos0 = true;
   bool is_from_file = false;
 
-  [[nodiscard]] bool is_global() const { return name.find(':') == std::string::npos; }
+  [[nodiscard]] bool is_global() const { return !name.contains(':'); }
   [[nodiscard]] std::uint32_t PartitionOf(std::string_view topic) const;
   [[nodiscard]] std::uint32_t ShardOf(std::uint32_t partition, std::uint32_t shards) const {
     return (first_shard + partition) % shards;

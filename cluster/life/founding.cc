@@ -15,7 +15,7 @@ const Record* FindDecision(const Card& card) {
 }  // namespace
 
 Founding::Founding(Card card, const directory::ClusterId& cluster)
-    : card_(std::move(card)), cluster_(cluster), vote_(card_, cluster) {
+    : card_(std::move(card)), vote_(card_, cluster) {
   if (card_.record) vote_.AdoptDecision(*card_.record);
   card_.vote = vote_.state();
 }

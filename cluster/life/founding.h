@@ -53,7 +53,6 @@ class Founding {
   [[nodiscard]] std::string Clash(const Card& other) const;
 
   Card card_;
-  const directory::ClusterId cluster_;
   BootstrapVote vote_;
   std::map<std::string, Other> others_;
   std::set<std::string> shown_;  // who has seen our consent

@@ -6,10 +6,13 @@
 # It runs as user 10001 and writes to /var/lib/ternmq only. deploy/docs/install.md says more.
 ARG BASE=debian:bookworm-slim
 
+FROM mambaorg/micromamba:2 AS micromamba
+
 FROM ${BASE} AS build
-# The packages alone first: they change less often than the source.
-COPY tools/packages.txt tools/install-packages /source/tools/
-RUN /source/tools/install-packages build package
+# The packages and the toolchain alone first: they change less often than the source.
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
+COPY tools/packages.txt tools/install-packages tools/install-toolchain /source/tools/
+RUN /source/tools/install-packages build package && /source/tools/install-toolchain
 COPY . /source
 WORKDIR /source
 ENV CCACHE_DIR=/var/cache/ccache

@@ -1,5 +1,5 @@
 # Runs during installation, when the prefix is known: the unit, man pages, ternctl's completion and the manual.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 
 get_filename_component(tern_prefix "${CMAKE_INSTALL_PREFIX}/" ABSOLUTE)
 

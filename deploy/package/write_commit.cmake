@@ -1,7 +1,7 @@
 # cmake -DSOURCE=DIR -DOUTPUT=FILE -P write_commit.cmake
 #
 # Writes the definition of tern::GetCommit(). Runs in every build, and touches OUTPUT only when the commit has changed.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 set(changes "")
 # Without its own .git, git would answer for whatever repository encloses the source.

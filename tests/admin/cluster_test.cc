@@ -190,7 +190,7 @@ TEST_F(ThreeNodes, AChangeIsInForceWhenThisNodeAndThenAllThatAreUpHaveIt) {
   Add(
       rpc::GetAccountStatus,
       [&called](const std::string& name, const auto&, auto& status) {
-        status.set_revision(called.find(name) == std::string::npos ? 6 : 7);
+        status.set_revision(called.contains(name) ? 7 : 6);
         called += name;
         return Outcome();
       },

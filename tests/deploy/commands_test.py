@@ -4,7 +4,7 @@ scratch machines. A `text` block that follows one directly is its exact output. 
 Not run, or not by the real program:
 
   tools/test              is what runs this test
-  cmake, cpack            build nothing: the programs are already built
+  c++, cmake, cpack       build nothing: the programs are already built
   apt                     copies the package's files and runs its postinst; package_test.py installs the real package
   systemctl               a stand-in runs the installed unit's commands as its user, without the unit's sandbox
   docker, kubectl, helm   only the repository paths in their arguments are checked; image_test.py, files_test.py, helm_test.py
@@ -52,7 +52,8 @@ COPY_FILES = """
 cp build/release/bin/{ternmq,ternctl} /usr/bin/
 install -D -m 0644 deploy/systemd/ternmq.service /usr/lib/systemd/system/ternmq.service
 """
-CMAKE = f"""[ "$1" = --install ] || exit 0{COPY_FILES}install -D deploy/systemd/ternmq.yaml /usr/local/share/ternmq/ternmq.yaml"""
+CMAKE = f"""[ "$1" != --version ] || echo 4.4
+[ "$1" = --install ] || exit 0{COPY_FILES}install -D deploy/systemd/ternmq.yaml /usr/local/share/ternmq/ternmq.yaml"""
 APT = f"""test -f "$2"{COPY_FILES}install -D deploy/systemd/ternmq.yaml /etc/ternmq/ternmq.yaml
 mkdir -p /run/systemd/system
 deploy/package/debian/postinst configure"""
@@ -88,6 +89,7 @@ class PageTest(unittest.TestCase):
 
     def boot(self, name="machine"):
         machine = ScratchMachine(self, name, [os.path.abspath(broker_program()), os.path.abspath(TERNCTL)])
+        machine.add_stand_in("c++", "echo 16.1")
         machine.add_stand_in("cmake", CMAKE)
         machine.add_stand_in("cpack", CPACK)
         machine.add_stand_in("apt", APT)

@@ -5,6 +5,7 @@ import os
 import pathlib
 import platform
 import re
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -67,6 +68,54 @@ class OnOtherSystems(unittest.TestCase):
         self.assertNotEqual(done.returncode, 0)
         self.assertEqual(done.stderr.count("CMake Error"), 1, done.stderr)
         self.assertIn("TernMQ needs a 64-bit system", done.stderr)
+
+    def test_an_old_compiler_is_refused_in_one_sentence(self):
+        compiler = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="ternmq-compiler-")), "old-g++")
+        compiler.write_text('#!/bin/sh\n[ "$1" != -dumpfullversion ] || exec echo 14.2.0\nexec g++ "$@"\n')
+        compiler.chmod(0o755)
+        done = self.configure(CXX=str(compiler))
+        self.assertEqual(done.stderr.count("CMake Error"), 1, done.stderr)
+        self.assertIn(f"TernMQ needs GCC 16 or later, and {compiler} is GCC 14.2.0", " ".join(done.stderr.split()))
+
+
+class InstallToolchain(unittest.TestCase):
+    """A copy of tools/install-toolchain, with a PATH of stand-ins."""
+
+    MICROMAMBA = """echo "$8" >> "$0.calls"; mkdir -p "$5/bin"; cd "$5/bin"
+        for name in cmake node "$(uname -m)-conda-linux-gnu-c++"; do printf '#!/bin/sh\\necho 99.0' > $name; chmod +x $name; done"""
+
+    def setUp(self):
+        self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="ternmq toolchain ")))
+        (self.top / "tools").mkdir()
+        (self.top / "path").mkdir()
+        shutil.copy(TOP / "tools/install-toolchain", self.top / "tools")
+        for name in ("bash", "chmod", "ln", "mkdir", "readlink", "rm", "sort", "uname"):
+            (self.top / "path" / name).symlink_to(shutil.which(name))
+
+    def install(self, *arguments, **scripts):
+        for name, script in scripts.items():
+            path = self.top / "path" / name.replace("cxx", "c++")
+            path.write_text(f"#!/bin/sh\n{script}\n")
+            path.chmod(0o755)
+        return subprocess.run([self.top / "tools/install-toolchain", *arguments], env={"PATH": str(self.top / "path")},
+                              capture_output=True, text=True, check=False)
+
+    def test_programs_that_are_new_enough_need_no_micromamba(self):
+        done = self.install("node", cxx="echo 16.1.0", cmake="echo cmake version 4.10.0", node="echo v26.0.0")
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.assertFalse((self.top / "build").exists())
+
+    def test_without_micromamba_it_names_what_is_missing(self):
+        for gcc, cmake, missing in (("12.2.0", "4.4.0", "GCC 16"), ("16.1.0", "4.3.9", "CMake 4.4")):
+            done = self.install(cxx=f"echo {gcc}", cmake=f"echo cmake version {cmake}")
+            self.assertEqual(done.returncode, 1)
+            self.assertRegex(done.stderr, f"needs {missing} or later.*micromamba")
+
+    def test_it_installs_only_what_is_old_or_missing_and_only_once(self):
+        for _ in range(2):
+            done = self.install("node", cxx="echo 12.2.0", cmake="echo cmake version 4.4.0", micromamba=self.MICROMAMBA)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertRegex((self.top / "path/micromamba.calls").read_text(), r"\Agxx_impl_linux-\w+=16\nnodejs=26\n\Z")
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 
 It builds the broker anew, so it is asked for: TERNMQ_BASE_IMAGE names the base (debian:bookworm-slim), which must be in
 podman's store, because nothing is pulled; or TERNMQ_IMAGE names an image that was built before, or an archive of
-tools/release. Needs root, buildah, podman and runc. Whatever is missing, the test is skipped and says so. To make the
+tools/release. Needs root, buildah, podman, runc and micromamba. Whatever is missing, the test is skipped and says so. To make the
 base where there is no registry:
 
     debootstrap --variant=minbase bookworm base http://deb.debian.org/debian
@@ -48,6 +48,8 @@ def skip_unless_possible():
         raise unittest.SkipTest(f"not installed: {', '.join(missing)}")
     if os.environ.get("TERNMQ_IMAGE"):
         return
+    if shutil.which("micromamba") is None:
+        raise unittest.SkipTest("not installed: micromamba")
     if subprocess.run(["podman", "image", "exists", BASE], capture_output=True, check=False).returncode:
         raise unittest.SkipTest(f"podman has no image {BASE}, see the top of this file")
 
@@ -55,7 +57,12 @@ def skip_unless_possible():
 def build():
     cache = os.environ.get("TERNMQ_IMAGE_CCACHE")
     volume = ["--volume", f"{os.path.abspath(cache)}:/var/cache/ccache"] if cache else []
+    # This machine's micromamba stands in for the image that has it.
+    micromamba = pathlib.Path(unittest.enterModuleContext(tempfile.TemporaryDirectory(prefix="ternmq-micromamba-")))
+    (micromamba / "bin").mkdir()
+    shutil.copy(shutil.which("micromamba"), micromamba / "bin")
     run(["buildah", "bud", "--isolation", "chroot", "--network", "host", "--pull-never", *volume, "--build-arg", f"BASE={BASE}",
+         "--build-context", f"micromamba={micromamba}",
          "--tag", "localhost/ternmq:test", "--file", str(TOP / "deploy/container/Dockerfile"), str(TOP)], deadline_s=1500)
     return "localhost/ternmq:test"
 

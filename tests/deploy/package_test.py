@@ -23,6 +23,7 @@ from pages_test import LINK, prose  # noqa: E402
 from scratch_machine import ScratchMachine, skip_unless_possible  # noqa: E402
 
 BUILD = pathlib.Path(broker_program()).resolve().parents[1]
+GCC_LIBRARIES = {"libgcc_s.so.1", "libstdc++.so.6"}
 
 
 def read_output(*command, **options):
@@ -57,13 +58,22 @@ class Prefix(unittest.TestCase):
 
     def test_nothing_refers_to_the_checkout(self):
         for name in PROGRAMS:
-            self.assertNotRegex(read_output("readelf", "-d", self.prefix / "bin" / name), "RPATH|RUNPATH")
+            paths = re.findall(r"\((?:RPATH|RUNPATH)\).*\[(.*)\]", read_output("readelf", "-d", self.prefix / "bin" / name))
+            self.assertEqual(paths, ["$ORIGIN/../lib/ternmq"])
         self.assertEqual([path for path in self.prefix.rglob("*") if path.is_symlink()], [])
         # Not as the tail of another path, because the checkout may be /src.
         pattern = re.compile(b"(?<![\\w./-])" + re.escape(f"{TOP}/".encode()))
         for name in list_files(self.prefix):
             content = (self.prefix / name).read_bytes()
             self.assertFalse(f"{TOP}/".encode() in content and pattern.search(content), name)
+
+    def test_the_programs_load_the_libraries_of_gcc_from_the_prefix(self):
+        for name in PROGRAMS:
+            loaded = dict(re.findall(r"(\S+) => (\S+)", read_output("ldd", self.prefix / "bin" / name)))
+            for library in GCC_LIBRARIES:
+                self.assertEqual(os.path.normpath(loaded[library]), f"{self.prefix}/lib/ternmq/{library}")
+                self.assertIn(library.removesuffix("_s.so.1").removesuffix(".so.6"),
+                              (self.prefix / "share/doc/ternmq/copyright").read_text())
 
     def test_the_programs_name_version_and_commit(self):
         commit = re.search(r'return "(.*)"', (BUILD / "deploy/package/commit.cc").read_text()).group(1)
@@ -150,7 +160,7 @@ class Tarball(unittest.TestCase):
         folder = self.prefix / "share/doc/ternmq/bundled"
         packages = re.findall(r"^([a-z]\S+) \d\S* \S+ \d\S*$", (folder / "README").read_text(), re.MULTILINE)
         owned = read_output("dpkg-query", "-L", *packages).split()
-        self.assertLessEqual(set(list_files(self.prefix / "lib/ternmq")), {os.path.basename(path) for path in owned})
+        self.assertEqual(set(list_files(self.prefix / "lib/ternmq")) - set(map(os.path.basename, owned)), GCC_LIBRARIES)
         texts = "".join((folder / f"{package}.copyright").read_text(errors="replace") for package in packages)
         cited = {name for name in re.findall(r"/usr/share/(common-licenses/[\w.-]*\w)", texts)
                  if os.path.exists(f"/usr/share/{name}")}
@@ -178,7 +188,7 @@ class Deb(unittest.TestCase):
         depends = {each.split()[0] for each in read_output("dpkg-deb", "-f", self.deb, "Depends").split(",")}
         self.assertLessEqual({"adduser", "ca-certificates", "libc6"}, depends)
         self.assertTrue(any(name.startswith("librocksdb") for name in depends), depends)
-        self.assertEqual([name for name in depends if name.endswith("-dev")], [])
+        self.assertEqual([name for name in depends if name.endswith("-dev") or name.startswith("libstdc++")], [])
         self.assertEqual({name: member.mode for name, member in self.list_members("--ctrl-tarfile").items() if member.isfile()},
                          {"control": 0o644, "md5sums": 0o644, "conffiles": 0o644,
                           "postinst": 0o755, "prerm": 0o755, "postrm": 0o755})

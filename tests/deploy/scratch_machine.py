@@ -2,11 +2,12 @@
 
 It has its own network, mount, PID, UTS and IPC namespaces. Its root is a tmpfs with copy-on-write overlays of this machine's
 /usr and /etc, so fixed ports and writes below / reach nothing outside, and all of it is gone when the test ends. /src holds a
-copy of the scripts and pages of the repository, with the built programs in /src/build/release/bin.
+copy of the scripts and pages of the repository, with the built programs in /src/build/release/bin. Their libraries keep their paths.
 """
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -45,6 +46,12 @@ tar -C "$2" --exclude=secrets -c README.md ARCHITECTURE.md deploy helm tools | t
 touch root/src/build/release/bin/{ternmq,ternctl}
 mount --bind -o ro "$3" root/src/build/release/bin/ternmq
 mount --bind -o ro "$4" root/src/build/release/bin/ternctl
+for library in $(ldd "$3" 2>/dev/null | grep -o '/[^ ]*'); do
+  if [ ! -e "root$library" ]; then
+    install -D /dev/null "root$library"
+    mount --bind -o ro "$library" "root$library"
+  fi
+done
 ip link set lo up
 exec chroot root sh -c "cd /src && echo $pid && exec sleep infinity"
 """
@@ -107,6 +114,17 @@ class ScratchMachine:
 
     def wait_until(self, script):
         self.run(f"until {{ {script}; }} > /dev/null 2>&1; do sleep 0.2; done")
+
+    def add_program(self, name):
+        """Provides the program that the test's PATH has, even if that is outside /usr."""
+        program = os.path.realpath(shutil.which(name))
+        for path in [program, *re.findall(r"=> (/\S+)", run(["ldd", program]).decode())]:
+            if not os.path.realpath(path).startswith("/usr/"):
+                copy = self.root / os.path.normpath(path).lstrip("/")
+                copy.parent.mkdir(parents=True, exist_ok=True)
+                if not copy.exists():
+                    shutil.copy(path, copy)
+        (self.root / "stand-ins" / name).symlink_to(program)
 
     def add_stand_in(self, name, script):
         path = self.root / "stand-ins" / name

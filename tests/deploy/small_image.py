@@ -50,7 +50,7 @@ def _layer(path, programs):
             needed |= libraries(program)
         for library in sorted(needed):
             name = library.lstrip("/")
-            layer.add(os.path.realpath(library), name if name.startswith("usr/") else f"usr/{name}", recursive=False)
+            layer.add(os.path.realpath(library), f"usr/{name}" if name.startswith("lib") else name, recursive=False)
 
 
 def make(path, programs, tags):

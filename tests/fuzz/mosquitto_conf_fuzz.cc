@@ -35,7 +35,7 @@ config::MosquittoHost MakeHost(std::string_view included) {
 
 void ExpectSingleLines(const std::vector<std::string>& messages) {
   for (const std::string& message : messages) {
-    Expect(!message.empty() && message.find('\n') == std::string::npos, "a message is one line",
+    Expect(!message.empty() && !message.contains('\n'), "a message is one line",
            [&] { return message; });
   }
 }

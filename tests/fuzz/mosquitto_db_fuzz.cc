@@ -31,7 +31,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     database = mosquitto::ParseDatabase(mqtt::AsText({data, size}));
   } catch (const mosquitto::FormatError& error) {
     const std::string_view why = error.what();
-    Expect(why.find("at offset ") != std::string_view::npos || why.starts_with("database version"),
+    Expect(why.contains("at offset ") || why.starts_with("database version"),
            "an error names an offset or the version");
     return 0;
   }

@@ -22,7 +22,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   sink::JsonVisitor nobody;
   const std::string payload(line_end, data + size);
   const std::optional<sink::Refusal> refusal = walker.Walk(payload, nobody);
-  const bool is_plain = payload.find('\0') == std::string::npos && !payload.starts_with('\xEF');
+  const bool is_plain = !payload.contains('\0') && !payload.starts_with('\xEF');
   Expect(!is_plain || !nlohmann::json::accept(payload) || walker.was_strict() ||
              (refusal && !refusal->lacks_value),
          "what another parser accepts is JSON");

@@ -183,6 +183,7 @@ class Manual(commands_test.PageTest):
         machine = self.boot()
         shutil.copytree(TOP / "proto", machine.root / "src/proto", dirs_exist_ok=True)
         shutil.copytree(install_node_modules(), machine.root / "root/node_modules", symlinks=True)
+        machine.add_program("node")
         machine.add_stand_in("npm", '[ "$1" = ci ]; rm -rf node_modules; mv /root/node_modules .')
         as_nobody = " ".join(UNPRIVILEGED[:-1])
         machine.run(f"""rm -rf deploy/plugins/*/{{data,*.log}}; cd /tmp; {as_nobody} {' '.join(INITDB)} db

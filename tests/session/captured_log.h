@@ -27,7 +27,7 @@ class CapturedLog {
   // The log so far, once it contains `words` or 10 s have passed.
   [[nodiscard]] std::string Await(std::string_view words) const {
     std::string text;
-    for (int i = 0; i < 1000 && text.find(words) == std::string::npos; ++i) {
+    for (int i = 0; i < 1000 && !text.contains(words); ++i) {
       std::this_thread::sleep_for(std::chrono::milliseconds(10));
       text.resize(std::size_t{1} << 20);
       const ssize_t size = ::pread(file_, text.data(), text.size(), 0);

@@ -26,8 +26,6 @@ BANNED = [
     (r"#\s*include\s*<iostream>", "<iosfwd>, or streams in the .cc", (".h",), ()),
     (r"\busing\s+namespace\s+std\b", "names with std:: in front", None, ()),
     (r"\busing\s+namespace\b", "a using declaration inside a function", (".h",), ()),
-    # g++ 12 miscompiles a capturing lambda that is written inside a co_await expression.
-    (r"\bco_await\b[^;]*\[[^\]\s][^\]]*\]\s*[({]", "a lambda that has a name before the co_await", None, ()),
 ]
 
 

@@ -18,8 +18,8 @@ SECTIONS = ["build", "checks", "test", "package", "root", "emulated", "release",
 def check_cross_list(top):
     listed = subprocess.run([top / "tools/install-packages", "--list", "--arch", "arm64", "build", "package"],
                             capture_output=True, text=True, check=True).stdout.split()
-    expected = {"g++-aarch64-linux-gnu", "qemu-user", "librocksdb-dev:arm64", "prometheus-cpp-dev:arm64", "cmake", "dpkg-dev",
-                "protobuf-compiler"}
+    expected = {"binutils-aarch64-linux-gnu", "qemu-user", "librocksdb-dev:arm64", "prometheus-cpp-dev:arm64", "ccache",
+                "dpkg-dev", "protobuf-compiler"}
     return [f"install-packages --arch arm64 omits {package}" for package in sorted(expected - set(listed))]
 
 

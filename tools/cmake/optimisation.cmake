@@ -32,7 +32,7 @@ function(tern_optimise_less level)
   foreach(target IN LISTS ARGN)
     # At these levels, g++ finds overflows in std::string that cannot happen.
     target_compile_options(${target} PRIVATE ${level}
-      -Wno-array-bounds -Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread -Wno-maybe-uninitialized)
+      -Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread -Wno-maybe-uninitialized)
   endforeach()
 endfunction()
 
@@ -45,7 +45,8 @@ tern_find_targets(targets storage/home "cluster/(bootstrap|question|snapshot)"
   "broker/(admin.*|config|metrics|net/dial|node|reconcile|recovery|store/upgrade|streams/definitions)")
 tern_optimise_less(-Og ${targets} tern_proto)
 
-# g++ takes the move of an empty absl::InlinedVector, as in a request::Publish, for a read of uninitialized memory.
-foreach(target tern_store_protocol tern_leader tern_body tern_forward tern_store)
+# g++ takes the move of an empty absl::InlinedVector, as in a request::Publish, and the reset of an empty std::optional
+# for reads of uninitialized memory.
+foreach(target tern_shard tern_store_protocol tern_leader tern_body tern_forward tern_store)
   target_compile_options(${target} PRIVATE -Wno-maybe-uninitialized)
 endforeach()

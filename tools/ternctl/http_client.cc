@@ -44,7 +44,7 @@ std::string GetUrlPart(CURLU* url, CURLUPart part, unsigned flags = 0) {
 Endpoint ParseEndpoint(const std::string& text, bool tls_by_default) {
   Endpoint endpoint;
   endpoint.name = text;
-  endpoint.has_scheme = text.find("://") != std::string::npos;
+  endpoint.has_scheme = text.contains("://");
   const std::string default_scheme = tls_by_default ? "https://" : "http://";
   const std::string whole = endpoint.has_scheme ? text : default_scheme + text;
   const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> url(curl_url(), &curl_url_cleanup);
@@ -90,7 +90,7 @@ std::string DescribeCurlError(CURLcode code, const std::string& detail, bool tls
     text += "; pass a PEM file of CA certificates with --ca-file";
   } else if (code == CURLE_SSL_CONNECT_ERROR) {
     text += "; if the node has no admin.tls, use http://";
-  } else if (tls && detail.find("alert") != std::string::npos) {
+  } else if (tls && detail.contains("alert")) {
     text += "; the node may have rejected the certificate in --cert-file";
   }
   return text;

@@ -24,9 +24,8 @@ constexpr std::size_t kAuditListBytes = 8192;
 
 // By name, so that a new field is covered without a change here.
 bool IsCredential(const FieldDescriptor& field) {
-  return std::ranges::any_of(
-      std::initializer_list<const char*>{"password", "token", "secret"},
-      [&field](const char* word) { return field.name().find(word) != std::string::npos; });
+  return std::ranges::any_of(std::initializer_list<const char*>{"password", "token", "secret"},
+                             [&field](const char* word) { return field.name().contains(word); });
 }
 
 bool IsMessageContent(const FieldDescriptor& field) {

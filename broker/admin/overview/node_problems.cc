@@ -233,7 +233,7 @@ void CounterProblems::Check(const NodeFacts& facts, v1::NodeFindings& findings) 
     reasons.clear();
     for (std::size_t quota = 0; quota < tenancy::kStoredBytes; ++quota) {
       const std::string key(tenancy::kQuotaKeys[quota]);
-      if (!was_rejected(quota) || reached.find(key) != std::string::npos) continue;
+      if (!was_rejected(quota) || reached.contains(key)) continue;
       add_reason((quota < tenancy::kCountQuotas ? "rejected at " : "slowed down at ") + key,
                  reasons);
     }

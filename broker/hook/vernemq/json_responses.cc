@@ -386,8 +386,7 @@ bool AllowsAnyPayload(std::string_view body) {
 std::chrono::seconds ParseMaxAge(std::string_view cache_control) {
   std::string lower(cache_control);
   for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  if (lower.find("no-store") != std::string::npos || lower.find("no-cache") != std::string::npos)
-    return {};
+  if (lower.contains("no-store") || lower.contains("no-cache")) return {};
   constexpr std::string_view kDirective = "max-age=";
   const std::size_t at = lower.find(kDirective);
   std::uint32_t seconds = 0;

@@ -34,7 +34,7 @@ DialResult FailForResources(const std::system_error& error) {
 
 // Errors name this rather than the URL, whose query may hold a token.
 std::string FormatHostAndPort(const config::BridgeAddress& address) {
-  const bool ipv6 = address.host.find(':') != std::string::npos;
+  const bool ipv6 = address.host.contains(':');
   return (ipv6 ? '[' + address.host + ']' : address.host) + ':' + std::to_string(address.port);
 }
 

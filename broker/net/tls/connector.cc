@@ -202,8 +202,7 @@ void Connector::SetServerName(std::vector<Complaint>& problems) {
   }
   X509_VERIFY_PARAM_set_hostflags(verify, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
   // OpenSSL checks no name if it is empty, and accepts every subdomain if it begins with a dot.
-  if (name.empty() || name.front() == '.' || name.size() > kNameBytesMax ||
-      name.find('\0') != std::string::npos ||
+  if (name.empty() || name.front() == '.' || name.size() > kNameBytesMax || name.contains('\0') ||
       X509_VERIFY_PARAM_set1_host(verify, name.data(), name.size()) != 1) {
     return problems.push_back({"server_name", "must be a host name or an IP address"});
   }

@@ -28,7 +28,7 @@ std::optional<PeerAddress> ParseForwardedAddress(std::string_view entry) {
     if (!entry.ends_with(']')) return std::nullopt;
     entry = entry.substr(1, entry.size() - 2);
   }
-  if (entry.find('\0') != std::string_view::npos) return std::nullopt;
+  if (entry.contains('\0')) return std::nullopt;
   const std::string host(entry);
   sockaddr_storage address{};
   if (sockaddr_in v4{}; !bracketed && ::inet_pton(AF_INET, host.c_str(), &v4.sin_addr) == 1) {

@@ -56,7 +56,7 @@ bool IsSparkplugBirth(std::string_view topic) {
   const bool is_node = rest.starts_with("NBIRTH/");
   return (is_node || rest.starts_with("DBIRTH/")) &&
          std::ranges::count(rest, '/') == (is_node ? 1 : 2) && !topic.ends_with('/') &&
-         topic.find("//") == std::string_view::npos;
+         !topic.contains("//");
 }
 
 void LogDenial(const Client& client, std::string_view topic) {

@@ -115,7 +115,7 @@ void VisitFields(auto& io, MaybeConst<event::Picks> auto& e) {
   io(e.ticket);
   io.List(e.picks, 8 + 2, [&io](auto& pick) {
     io(pick.item, pick.group);
-    io.Demand(pick.group.find('/') != std::string::npos);
+    io.Demand(pick.group.contains('/'));
   });
 }
 

@@ -63,7 +63,7 @@ void VisitNumberAndTicket(auto& io, Form form, auto& number, auto& ticket) {
 void VisitGroups(auto& io, auto& groups) {
   io.List(groups, 2, [&io](auto& group) {
     io(group);
-    io.Demand(group.find('/') != std::string::npos);
+    io.Demand(group.contains('/'));
   });
 }
 

@@ -472,7 +472,7 @@ void QueueDispatcher::ReadReplays(LedSession& session, std::span<const KeptRepla
 bool QueueDispatcher::AddToBatch(LedSession& session, std::span<const KeptReplay> replays,
                                  const RetainedView::Page& page, std::uint32_t& spent) {
   const KeptReplay& kept = replays.front();
-  spent += kept.filter.find('+') == std::string::npos ? 1 : kWildcardScanCost;
+  spent += kept.filter.contains('+') ? kWildcardScanCost : 1;
   const bool ends_batch = !page.messages.empty() || page.next || spent >= kReplayBatchBudget ||
                           replays.size() == 1 || proposals_.is_backlogged() ||
                           session.subscribes_in_log > 0;

@@ -98,7 +98,7 @@ void StreamHandler::RetryPage(CallKey call, const streams::call::Retry& retry,
   streams::Reply reply{.next = {scan.from().offset}};
   streams::Record record;
   for (auto rest = scan.records(); streams::TakeRecord(rest, record);) {
-    if (record.reason.find(retry.reason) == std::string_view::npos) continue;
+    if (!record.reason.contains(retry.reason)) continue;
     const bool died_of_expiry = !queue->is_sink && record.reason == "expired";
     move.message.expiry_s = streams::CountSecondsLeft(
         died_of_expiry ? 0 : record.details.original_expires_at_ms, context_.message_ms);

@@ -94,10 +94,11 @@ void ShardLoop::ReportMemoryUse() {
   if (memory_ == nullptr) return;
   std::uint64_t backlog_bytes = 0;
   for (const ShardView& shard : view().own()) backlog_bytes += shard.CountBacklogBytes();
-  const group::Host& host = *hosting_->host();
+  const group::Host* host = hosting_->host();
+  TERN_CHECK(host != nullptr, "only a loop with Raft groups reports its memory");
   const MemoryUse before =
-      std::exchange(reported_, {static_cast<std::int64_t>(backlog_bytes), host.log_bytes().Value(),
-                                host.backlogged() ? 1 : 0});
+      std::exchange(reported_, {static_cast<std::int64_t>(backlog_bytes), host->log_bytes().Value(),
+                                host->backlogged() ? 1 : 0});
   memory_->backlog_bytes.AddShared(reported_.backlog_bytes - before.backlog_bytes);
   memory_->log_bytes.AddShared(reported_.log_bytes - before.log_bytes);
   memory_->log_backlogged.AddShared(reported_.log_backlogged - before.log_backlogged);

@@ -53,7 +53,7 @@ RouteOwner DecodeRouteOwner(FieldReader& in) {
 // The index takes valid filters only. A group's filter may itself begin with "$share/".
 bool IsValidRoute(const Route& route) {
   const std::string_view filter = route.filter.substr(mqtt::IsShared(route.filter) ? 1 : 0);
-  return mqtt::ValidTopicFilter(filter) && route.share.find('/') == std::string_view::npos &&
+  return mqtt::ValidTopicFilter(filter) && !route.share.contains('/') &&
          route.connected <= route.total &&
          session::AreScopesValid(route.scopes, {route.connected, route.total});
 }
@@ -107,7 +107,7 @@ Envelope DecodeEnvelope(PeerOperation kind, FieldReader& in) {
               envelope.item.oldest <= envelope.item.number);
   }
   for (std::uint32_t left = in.GetCount(2); left > 0 && in.ok(); --left) {
-    in.Demand(envelope.groups.emplace_back(in.GetText()).find('/') != std::string::npos);
+    in.Demand(envelope.groups.emplace_back(in.GetText()).contains('/'));
   }
   return envelope;
 }

@@ -33,8 +33,7 @@ inline void WriteFloor(FieldWriter& out, const session::RetainedFloor& floor) {
   for (const session::RetainedVersion& version : floor) WriteVersion(out, version);
 }
 
-// Inlined, this draws a false -Wfree-nonheap-object from g++ 12.
-[[nodiscard, gnu::noinline]] inline session::RetainedFloor ReadFloor(FieldReader& in) {
+[[nodiscard]] inline session::RetainedFloor ReadFloor(FieldReader& in) {
   session::RetainedFloor floor(in.GetCount(kRetainedVersionBytes));
   for (std::size_t i = 0; i < floor.size(); ++i) {
     floor[i] = ReadVersion(in);

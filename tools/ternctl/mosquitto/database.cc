@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <unordered_map>
 #include <utility>
 
@@ -81,7 +82,7 @@ class RecordReader {
   // Times have the byte order of the machine that wrote them, which the file does not state.
   std::int64_t ReadTime() {
     const auto big_endian = Read<std::uint64_t>();
-    const auto readings = {static_cast<std::int64_t>(__builtin_bswap64(big_endian)),
+    const auto readings = {static_cast<std::int64_t>(std::byteswap(big_endian)),
                            static_cast<std::int64_t>(big_endian)};
     for (const std::int64_t time : readings) {
       if (time >= 0 && time <= kPlausibleTimeMax) return time;
@@ -154,7 +155,7 @@ Delivery::Stage GetStage(std::uint8_t qos, std::uint8_t state, bool dup) {
 // Whether `name` is what Mosquitto 2.0.11 writes for an anonymous session that follows a record
 // with the name `previous`: the same memory again, with the two bytes of its length swapped.
 bool IsLeftoverName(std::string_view name, std::string_view previous) {
-  const std::size_t swapped = __builtin_bswap16(static_cast<std::uint16_t>(previous.size()));
+  const std::size_t swapped = std::byteswap(static_cast<std::uint16_t>(previous.size()));
   if (name.size() != swapped || name.size() == previous.size()) return false;
   return name.starts_with(previous) || previous.starts_with(name);
 }
