@@ -83,7 +83,7 @@ class ListenerTranslator {
 
  private:
   void TranslateAuth(AssignmentWriter& out) {
-    const MosquittoSection& section = GetSecuritySection(file_.default_listener);
+    const MosquittoSection& section = GetSecuritySection(&file_.default_listener);
     const MosquittoOption* anonymous = section.Find("allow_anonymous");
     if (anonymous != nullptr && (local_only_ || !per_listener_)) {
       out.Copy("auth.allow_anonymous", anonymous);
@@ -94,8 +94,8 @@ class ListenerTranslator {
     out.CopyPath("auth.acl_file", file_.global.Find("acl_file"));
   }
 
-  [[nodiscard]] const MosquittoSection& GetSecuritySection(const MosquittoSection& listener) const {
-    return per_listener_ ? listener : file_.global;
+  [[nodiscard]] const MosquittoSection& GetSecuritySection(const MosquittoSection* listener) const {
+    return per_listener_ ? *listener : file_.global;
   }
 
   void TranslateListenerLine(const MosquittoSection& section) {
@@ -233,7 +233,7 @@ class ListenerTranslator {
   }
 
   void TranslateClientRules(const MosquittoSection& section, AssignmentWriter& out) {
-    const MosquittoSection& security = GetSecuritySection(section);
+    const MosquittoSection& security = GetSecuritySection(&section);
     const auto prefer = [&](std::string_view own_key, const MosquittoOption* fallback) {
       const MosquittoOption* own = section.Find(own_key);
       return own != nullptr ? own : fallback;
@@ -289,7 +289,7 @@ class ListenerTranslator {
     if (const MosquittoOption* hint = section.Find("psk_hint")) {
       uses_psk_ = true;
       out.Copy("tls.psk_hint", hint);
-      out.CopyPath("tls.psk_file", GetSecuritySection(section).Find("psk_file"));
+      out.CopyPath("tls.psk_file", GetSecuritySection(&section).Find("psk_file"));
       if (!section.IsTrue("use_identity_as_username") &&
           !section.IsTrue("use_subject_as_username")) {
         out.Set("tls.psk_user_name", "false", kMosquittoDefault);

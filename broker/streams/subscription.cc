@@ -70,8 +70,10 @@ std::vector<ReaderStart> ParseStart(std::string_view text, std::uint32_t partiti
       const std::optional<std::uint64_t> offset = TakeNumber(rest);
       if (!offset || !rest.empty() || *partition >= partitions) return {};
       starts[*partition].offset = *offset;
-    } else if (time_us || !(time_us = ParseTime(item, now_us))) {
-      return {};
+    } else {
+      if (time_us) return {};
+      time_us = ParseTime(item, now_us);
+      if (!time_us) return {};
     }
   }
   if (time_us.value_or(kLatest) == kLatest) return starts;

@@ -166,6 +166,7 @@ void Host::CompactLogs(const Checkpoints::Done& done) {
 
 void Host::BeginRound() {
   std::vector<HostedGroup*> groups;
+  groups.reserve(slots_.size());
   for (auto& [id, slot] : slots_) groups.push_back(slot.group.get());
   checkpoints_.Begin(now_ms_, groups);
   // A host that has nothing to write joins a round, but begins none.

@@ -7,6 +7,8 @@
 // calls must not overlap. Connections are accepted on a thread of its own.
 #pragma once
 
+#include <netdb.h>
+
 #include <atomic>
 #include <chrono>
 #include <functional>
@@ -18,8 +20,6 @@
 #include <vector>
 
 #include "storage/base/status.h"
-
-struct addrinfo;
 
 namespace grpc {
 class ServerBuilder;

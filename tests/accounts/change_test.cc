@@ -122,6 +122,7 @@ TEST(AccountChange, EnforcesLimits) {
             Code::kConflict);
 
   std::vector<Edit> bans;
+  bans.reserve(kBansMax);
   for (std::size_t i = 0; i < kBansMax; ++i) {
     bans.emplace_back(BanEdit{.value = std::to_string(i), .expires_s = 100});
   }

@@ -150,6 +150,7 @@ class RandomBroker {
     rig_->Pass(std::chrono::seconds(kStepSeconds));
     RecordObserved("will");
     std::vector<Peer*> fresh;
+    fresh.reserve(policy_.actors.size());
     for (std::size_t actor = 0; actor < policy_.actors.size(); ++actor) {
       fresh.push_back(&Connect(actor));
     }
@@ -172,6 +173,7 @@ class RandomBroker {
 
   void CreateAccounts() {
     std::vector<Edit> edits;
+    edits.reserve(policy_.roles.size());
     for (const auto& [name, rules] : policy_.roles) {
       edits.emplace_back(RoleEdit{.name = name, .rules = {.add = rules}});
     }

@@ -24,7 +24,9 @@ struct BalancedCluster {
   }
 
   void Step() {
-    for (const std::size_t from : away[++now_s]) ++nodes[choose(from)].clients;
+    for (const std::size_t from : away[++now_s]) {
+      ++nodes[choose ? choose(from) : FindEmptiest()].clients;
+    }
     const auto counts = planner.Step(std::chrono::seconds(now_s), nodes);
     EXPECT_LE(std::accumulate(counts.begin(), counts.end(), 0U), RebalancePlanner::Options().rate);
     std::vector<std::size_t>& due = away[now_s + reconnect_delay_s];
@@ -49,7 +51,7 @@ struct BalancedCluster {
 
   RebalancePlanner planner{RebalancePlanner::Options()};
   std::vector<RebalancePlanner::NodeLoad> nodes;
-  std::function<std::size_t(std::size_t from)> choose = [this](auto) { return FindEmptiest(); };
+  std::function<std::size_t(std::size_t from)> choose;  // If unset, the emptiest node.
   int reconnect_delay_s = 1;
   int now_s = 0;
   std::map<int, std::vector<std::size_t>> away;  // by the time of their return

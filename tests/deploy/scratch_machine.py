@@ -2,7 +2,8 @@
 
 It has its own network, mount, PID, UTS and IPC namespaces. Its root is a tmpfs with copy-on-write overlays of this machine's
 /usr and /etc, so fixed ports and writes below / reach nothing outside, and all of it is gone when the test ends. /src holds a
-copy of the scripts and pages of the repository, with the built programs in /src/build/release/bin. Their libraries keep their paths.
+copy of the scripts and pages of the repository, with the built programs in /src/build/release/bin.
+Their libraries keep their paths.
 """
 
 import os

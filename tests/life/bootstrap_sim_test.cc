@@ -156,6 +156,7 @@ class BootstrapSim {
     std::size_t count = nodes_.size();
     if (plan_.seeds != Seeds::kAllNodes) count = plan_.seeds == Seeds::kFirstNode ? 1 : 3;
     std::vector<Seed> seeds;
+    seeds.reserve(count);
     for (std::size_t node = 0; node < count; ++node) {
       seeds.push_back({"alias-" + MakeAddress(node), {MakeAddress(node)}});
     }

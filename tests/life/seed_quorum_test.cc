@@ -39,6 +39,7 @@ std::size_t CountNeededNodes(const std::vector<Seed>& seeds, std::size_t expect)
 
 std::vector<Seed> MakeAddressList(std::size_t count) {
   std::vector<Seed> seeds;
+  seeds.reserve(count);
   for (std::size_t node = 0; node < count; ++node)
     seeds.push_back({MakeIpv4(node), {MakeIpv4(node)}});
   return seeds;
@@ -100,6 +101,7 @@ TEST(SeedQuorum, ANameCountsOncePerNodeInBothIpFamilies) {
 
 TEST(SeedQuorum, AnAdvertisedNameIsOneNodeWhateverItResolvesTo) {
   std::vector<Seed> seeds;
+  seeds.reserve(3);
   for (std::size_t node = 0; node < 3; ++node) {
     seeds.push_back({MakeAdvertisedNode(node).address, {MakeIpv4(node), MakeIpv4(200 + node)}});
   }

@@ -17,7 +17,8 @@ class SocketCorkTest : public testing::Test {
   int Receive(std::size_t messages, std::size_t bytes = 100, int gap_ms = 2) {
     int corks = 0;
     for (; messages > 0; --messages) {
-      if (cork_.RecordMessage(bytes, now_ += std::chrono::milliseconds(gap_ms))) ++corks;
+      now_ += std::chrono::milliseconds(gap_ms);
+      if (cork_.RecordMessage(bytes, now_)) ++corks;
     }
     return corks;
   }

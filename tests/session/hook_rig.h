@@ -171,6 +171,7 @@ class HookFixture : public testing::Test {
   }
   void Start() {
     std::vector<hook::Definition> definitions;
+    definitions.reserve(settings_.size());
     for (const config::Hook& settings : settings_) {
       definitions.push_back({settings, std::make_unique<FakeBackend>(services_.emplace_back())});
     }

@@ -17,7 +17,8 @@ void SendPublishBurst(Peer& client, int count, mqtt::QoS qos, std::string_view p
   publish.topic = "t";
   publish.qos = qos;
   publish.payload = AsBytes(payload);
-  for (publish.packet_id = 1; publish.packet_id <= count; ++publish.packet_id) {
+  for (int id = 1; id <= count; ++id) {
+    publish.packet_id = static_cast<mqtt::PacketId>(id);
     ASSERT_TRUE(mqtt::Append(&bytes, publish, mqtt::Version::k5));
   }
   client.SendBytes(AsText(bytes));

@@ -35,6 +35,7 @@ std::vector<std::shared_ptr<TopicCounters>> TopicMetrics::Declare(
   if (series_.empty()) return counters;
   for (std::size_t writer = 0; writer < writers; ++writer) {
     std::vector<std::shared_ptr<TopicCounters::Row>> rows;
+    rows.reserve(series_.size());
     for (const Series& series : series_) rows.push_back(series.rows[writer]);
     counters[writer] = std::make_shared<TopicCounters>(std::move(rows));
   }

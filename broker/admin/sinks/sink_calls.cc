@@ -143,6 +143,7 @@ class SinkService {
     const auto from = *start_us == streams::kLatest ? streams::Position{.offset = streams::kNever}
                                                     : streams::Position{.time_us = *start_us};
     std::vector<streams::Call> calls;
+    calls.reserve(found.stream.partitions);
     for (std::uint32_t partition = 0; partition < found.stream.partitions; ++partition) {
       calls.push_back({0, found.stream.ShardOf(partition, found.catalog->shards()),
                        streams::call::Read{.key = {found.stream.id, partition},

@@ -25,6 +25,7 @@ class DurableReaderList {
 
   v1::StreamReaders Fetch() {
     std::vector<streams::Call> calls;
+    calls.reserve(node_.store().shards());
     for (std::uint32_t shard = 0; shard < node_.store().shards(); ++shard) {
       calls.push_back({0, shard, streams::call::ListReaders{stream_.id}});
     }

@@ -99,6 +99,7 @@ Outcome PurgePartitions(NodeCalls& node, bool is_queue, const v1::StreamName& re
       is_queue ? catalog->FindStream(queue->stream) : catalog->FindStream(request.name());
   if (stream == nullptr) return ReportUnknownName("stream", request.name());
   std::vector<streams::Call> calls;
+  calls.reserve(stream->partitions);
   for (std::uint32_t partition = 0; partition < stream->partitions; ++partition) {
     calls.push_back(
         {0, stream->ShardOf(partition, catalog->shards()),

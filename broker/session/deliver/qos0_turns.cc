@@ -49,7 +49,8 @@ void Qos0Turns::Update(std::uint32_t in_flight, bool is_busy, absl::FunctionRef<
 void Qos0Turns::OnAcknowledged(std::uint64_t now_ms) noexcept {
   is_silent_ = false;
   if (phase_ == Phase::kClearing) turn_ends_ms_ = now_ms + kSilentMsMax;
-  if (acks_left_ == 0 || --acks_left_ > 0) return;
+  if (acks_left_ == 0) return;
+  if (--acks_left_ > 0) return;
   if (phase_ == Phase::kAlone) return RecordUsualRound(now_ms);
   if (phase_ == Phase::kFree) return;
   phase_ = Phase::kAlone;

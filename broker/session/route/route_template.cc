@@ -36,8 +36,9 @@ void ReadClientId(std::string_view topic, std::uint8_t id_level, std::string& id
 std::optional<RouteTemplate> MakeTemplate(std::string_view filter, std::string_view client_id) {
   if (filter.size() > kTemplateBytesMax || client_id.find_first_of("+#") != std::string_view::npos)
     return std::nullopt;
-  const std::size_t levels = mqtt::LevelCount(filter);
-  if (levels > kTemplateLevelsMax) return std::nullopt;
+  const std::size_t count = mqtt::LevelCount(filter);
+  if (count > kTemplateLevelsMax) return std::nullopt;
+  const auto levels = static_cast<std::uint8_t>(count);
   std::string id;
   for (std::uint8_t level = filter.starts_with('$') ? 2 : 1; level <= levels; ++level) {
     const std::string_view text = GetLevel(filter, level);

@@ -194,7 +194,9 @@ void StreamShares::Charge(Partition& partition, Bytes bytes) {
   for (const auto& [tenant, before] : partition.charged) changes[tenant] -= before;
   for (const auto& [tenant, change] : changes) {
     if (change == 0) continue;
-    if ((charged_[tenant] += change) == 0) charged_.erase(tenant);
+    auto& charged = charged_[tenant];
+    charged += change;
+    if (charged == 0) charged_.erase(tenant);
     context_.tenant_counts->FindOrAdd(tenant);  // The UsageCollector then asks.
   }
   partition.charged = std::move(bytes);

@@ -174,6 +174,7 @@ void ShardLoops::FinishRequests() {
 // snapshot transfers, which must not outlive the tables.
 void ShardLoops::StopGroups() {
   std::vector<ShardHosting*> hostings;
+  hostings.reserve(loops_.size());
   for (const auto& each : loops_) hostings.push_back(&each->hosting());
   if (control_ != nullptr) {
     control_->loop().RequestStop();

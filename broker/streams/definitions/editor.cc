@@ -303,7 +303,7 @@ MaybeRejection Editor::CheckMode(const std::string& name, const std::string& kin
                                  Mode mode) const {
   const Queue* const queue = FindNamed(definitions_.queues, name);
   const Stream* const stream = FindNamed(definitions_.streams, name);
-  const Rejection missing = RejectMissing(kind, name);
+  Rejection missing = RejectMissing(kind, name);
   if (queue == nullptr && stream == nullptr) {
     return mode == Mode::kUpdate ? MaybeRejection(missing) : std::nullopt;
   }

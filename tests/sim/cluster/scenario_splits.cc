@@ -77,6 +77,7 @@ void SplitWithoutClients(Scene& scene) {
 void SplitUnderLoad(Scene& scene) {
   AddSubscribers(scene);
   std::vector<Actor*> publishers;
+  publishers.reserve(kSplitNodes);
   for (Scene::Place node = 0; node < kSplitNodes; ++node) {
     publishers.push_back(
         &scene.Enter("publisher-" + std::to_string(node), node,
