@@ -81,8 +81,9 @@ class OnOtherSystems(unittest.TestCase):
 class InstallToolchain(unittest.TestCase):
     """A copy of tools/install-toolchain, with a PATH of stand-ins."""
 
-    MICROMAMBA = """echo "$8" >> "$0.calls"; mkdir -p "$5/bin"; cd "$5/bin"
-        for name in cmake node "$(uname -m)-conda-linux-gnu-c++"; do printf '#!/bin/sh\\necho 99.0' > $name; chmod +x $name; done"""
+    MICROMAMBA = """echo "$9" >> "$0.calls"; mkdir -p "$5/bin"; cd "$5/bin"
+        for name in cmake node "$(uname -m)-conda-linux-gnu-c++"; do printf '#!/bin/sh\\necho 99.0' > $name; done
+        chmod +x *"""
 
     def setUp(self):
         self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="ternmq toolchain ")))

@@ -190,8 +190,9 @@ class Deb(unittest.TestCase):
         self.assertTrue(any(name.startswith("librocksdb") for name in depends), depends)
         self.assertEqual([name for name in depends if name.endswith("-dev") or name.startswith("libstdc++")], [])
         self.assertEqual({name: member.mode for name, member in self.list_members("--ctrl-tarfile").items() if member.isfile()},
-                         {"control": 0o644, "md5sums": 0o644, "conffiles": 0o644,
+                         {"control": 0o644, "md5sums": 0o644, "conffiles": 0o644, "triggers": 0o644,
                           "postinst": 0o755, "prerm": 0o755, "postrm": 0o755})
+        self.assertNotRegex(read_output("dpkg-deb", "--info", self.deb, "triggers"), "(?m)^activate")
 
     def test_contents_and_modes(self):
         members = self.list_members("--fsys-tarfile")
