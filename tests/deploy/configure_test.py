@@ -81,7 +81,8 @@ class OnOtherSystems(unittest.TestCase):
 class InstallToolchain(unittest.TestCase):
     """A copy of tools/install-toolchain, with a PATH of stand-ins."""
 
-    MICROMAMBA = """echo "$9" >> "$0.calls"; mkdir -p "$5/bin"; cd "$5/bin"
+    MICROMAMBA = """echo "$9" >> "$0.calls"; mkdir -p "$5/bin" "$5/lib/cmake/c-ares" "$5/lib/gcc/machine/16"; cd "$5/bin"
+        : > ../lib/gcc/machine/16/specs
         for name in cmake node "$(uname -m)-conda-linux-gnu-c++"; do printf '#!/bin/sh\\necho 99.0' > $name; done
         chmod +x *"""
 
@@ -117,6 +118,12 @@ class InstallToolchain(unittest.TestCase):
             done = self.install("node", cxx="echo 12.2.0", cmake="echo cmake version 4.4.0", micromamba=self.MICROMAMBA)
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertRegex((self.top / "path/micromamba.calls").read_text(), r"\Agxx_impl_linux-\w+=16\nnodejs=26\n\Z")
+
+    def test_it_removes_what_would_tie_the_programs_to_the_toolchain(self):
+        done = self.install(cxx="echo 12.2.0", cmake="echo cmake version 3.25.1", micromamba=self.MICROMAMBA)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(list((self.top / "build/toolchain/gcc/lib/gcc/machine/16").iterdir()), [])
+        self.assertFalse((self.top / "build/toolchain/cmake/lib/cmake").exists())
 
 
 if __name__ == "__main__":
