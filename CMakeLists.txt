@@ -19,6 +19,11 @@ set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
 
 set(TERN_SANITIZE "" CACHE STRING "Value of -fsanitize for all targets; empty for none")
 set(TERN_PROFILE "" CACHE STRING "Step of profile-guided optimisation (g++ only): generate or use; empty for none")
+if(TERN_PROFILE)
+  # The system's ar can read only the link-time objects of the system's GCC.
+  set(CMAKE_AR ${CMAKE_CXX_COMPILER_AR})
+  set(CMAKE_RANLIB ${CMAKE_CXX_COMPILER_RANLIB})
+endif()
 option(TERN_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 option(TERN_WERROR "Treat compiler warnings as errors" OFF)
 option(TERN_COVERAGE "Instrument for gcov" OFF)
