@@ -21,6 +21,8 @@ foreach(library IN LISTS TERN_RUNTIME_LIBRARIES)
   cmake_path(GET library FILENAME name)
   file(REAL_PATH ${library} library)
   install(FILES ${library} DESTINATION lib/ternmq RENAME ${name})
+  # conda-forge's libraries have a run path, which would lead out of the installation.
+  install(CODE "file(RPATH_REMOVE FILE \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/ternmq/${name}\")")
 endforeach()
 
 install(TARGETS ${programs} RUNTIME DESTINATION bin)

@@ -78,6 +78,23 @@ class OnOtherSystems(unittest.TestCase):
         self.assertIn(f"TernMQ needs GCC 16 or later, and {compiler} is GCC 14.2.0", " ".join(done.stderr.split()))
 
 
+class Scripts(unittest.TestCase):
+    def test_they_configure_a_clone_that_was_moved(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="ternmq-moved-")))
+        clone = folder / "first"
+        clone.mkdir()
+        (clone / "tools").symlink_to(TOP / "tools")
+        shutil.copy(TOP / "CMakePresets.json", clone)
+        (clone / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 4.4)\nproject(moved NONE)\n")
+        for name in ("first", "second"):
+            clone = clone.rename(folder / name)
+            done = subprocess.run(["bash", "-c", ". tools/build-environment; configure release"], cwd=clone,
+                                  capture_output=True, text=True, check=False)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertNotIn("Error", done.stderr)
+            self.assertIn(f"CMAKE_HOME_DIRECTORY:INTERNAL={clone}\n", (clone / "build/release/CMakeCache.txt").read_text())
+
+
 class InstallToolchain(unittest.TestCase):
     """A copy of tools/install-toolchain, with a PATH of stand-ins."""
 
@@ -99,8 +116,9 @@ class InstallToolchain(unittest.TestCase):
             path = self.top / "path" / name.replace("cxx", "c++")
             path.write_text(f"#!/bin/sh\n{script}\n")
             path.chmod(0o755)
-        return subprocess.run([self.top / "tools/install-toolchain", *arguments], env={"PATH": str(self.top / "path")},
-                              capture_output=True, text=True, check=False)
+        # A shell cannot trap a signal that it inherits as ignored, which a background job does.
+        return subprocess.run([shutil.which("env"), "--default-signal=INT", self.top / "tools/install-toolchain", *arguments],
+                              env={"PATH": str(self.top / "path")}, capture_output=True, text=True, check=False)
 
     def test_programs_that_are_new_enough_need_no_micromamba(self):
         done = self.install("node", cxx="echo 16.1.0", cmake="echo cmake version 4.10.0", node="echo v26.0.0")
@@ -118,6 +136,11 @@ class InstallToolchain(unittest.TestCase):
             done = self.install("node", cxx="echo 12.2.0", cmake="echo cmake version 4.4.0", micromamba=self.MICROMAMBA)
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertRegex((self.top / "path/micromamba.calls").read_text(), r"\Agxx_impl_linux-\w+=16\nnodejs=26\n\Z")
+
+    def test_an_interrupt_ends_it_although_micromamba_succeeds(self):
+        done = self.install(cxx="echo 12.2.0", micromamba="kill -INT $PPID")
+        self.assertEqual(done.returncode, 130, done.stderr)
+        self.assertEqual(list((self.top / "build/toolchain/bin").iterdir()), [])
 
     def test_it_removes_what_would_tie_the_programs_to_the_toolchain(self):
         done = self.install(cxx="echo 12.2.0", cmake="echo cmake version 3.25.1", micromamba=self.MICROMAMBA)

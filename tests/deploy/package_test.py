@@ -60,6 +60,8 @@ class Prefix(unittest.TestCase):
         for name in PROGRAMS:
             paths = re.findall(r"\((?:RPATH|RUNPATH)\).*\[(.*)\]", read_output("readelf", "-d", self.prefix / "bin" / name))
             self.assertEqual(paths, ["$ORIGIN/../lib/ternmq"])
+        for library in (self.prefix / "lib/ternmq").iterdir():
+            self.assertNotRegex(read_output("readelf", "-d", library), "RPATH|RUNPATH", library)
         self.assertEqual([path for path in self.prefix.rglob("*") if path.is_symlink()], [])
         # Not as the tail of another path, because the checkout may be /src.
         pattern = re.compile(b"(?<![\\w./-])" + re.escape(f"{TOP}/".encode()))

@@ -22,7 +22,7 @@ if(TERN_PROFILE)
   set(profile_generate -fprofile-generate -fprofile-update=atomic)
   # The counts of a few functions do not add up, which is an error without the correction.
   # At link time, g++ finds overflows that cannot happen.
-  set(profile_use -fprofile-use -fprofile-correction -fprofile-partial-training -flto=auto -Wno-stringop-overflow)
+  set(profile_use -fprofile-use -fprofile-correction -fprofile-partial-training -flto=auto -Wno-stringop-overflow -Wno-stringop-overread)
   foreach(library IN LISTS hot_libraries warm_libraries ITEMS tern_auth)
     target_compile_options(${library} PRIVATE ${profile_${TERN_PROFILE}})
     target_link_options(${library} INTERFACE ${profile_${TERN_PROFILE}})

@@ -4,7 +4,7 @@
 function(tern_require_compiler command name version minimum)
   if(version VERSION_LESS minimum)
     message(FATAL_ERROR "TernMQ needs ${name} ${minimum} or later, and ${command} is ${name} ${version}. "
-      "See \"Toolchain\" in deploy/docs/development.md.")
+      "To use the compiler in PATH, unset CXX and run cmake with --fresh. See \"Toolchain\" in deploy/docs/development.md.")
   endif()
 endfunction()
 
@@ -12,6 +12,11 @@ function(tern_ask_gcc result option)
   execute_process(COMMAND ${gcc} ${option} OUTPUT_VARIABLE answer OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
   set(${result} ${answer} PARENT_SCOPE)
 endfunction()
+
+# CMake cannot tell Debian's multiarch folder from the output of a compiler whose path has a space.
+if(NOT CMAKE_LIBRARY_ARCHITECTURE)
+  set(CMAKE_LIBRARY_ARCHITECTURE ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu)
+endif()
 
 block(PROPAGATE TERN_RUNTIME_LIBRARIES CMAKE_BUILD_RPATH)
   set(gcc ${CMAKE_CXX_COMPILER})
