@@ -194,7 +194,8 @@ class Deb(unittest.TestCase):
         self.assertEqual({name: member.mode for name, member in self.list_members("--ctrl-tarfile").items() if member.isfile()},
                          {"control": 0o644, "md5sums": 0o644, "conffiles": 0o644, "triggers": 0o644,
                           "postinst": 0o755, "prerm": 0o755, "postrm": 0o755})
-        self.assertNotRegex(read_output("dpkg-deb", "--info", self.deb, "triggers"), "(?m)^activate")
+        # CPack adds this for the private libraries, which do not need it.
+        self.assertRegex(read_output("dpkg-deb", "--info", self.deb, "triggers"), r"\A(#.*\n)*activate-noawait ldconfig\s*\Z")
 
     def test_contents_and_modes(self):
         members = self.list_members("--fsys-tarfile")
