@@ -1,5 +1,6 @@
 # Runs during installation, when the prefix is known: the unit, man pages, ternctl's completion and the manual.
-cmake_policy(VERSION 4.4)
+# sudo resets PATH, so the CMake that installs may be Debian 12's.
+cmake_policy(VERSION 3.25...4.4)
 
 get_filename_component(tern_prefix "${CMAKE_INSTALL_PREFIX}/" ABSOLUTE)
 

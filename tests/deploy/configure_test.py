@@ -69,6 +69,10 @@ class OnOtherSystems(unittest.TestCase):
         self.assertEqual(done.stderr.count("CMake Error"), 1, done.stderr)
         self.assertIn("TernMQ needs a 64-bit system", done.stderr)
 
+    def test_the_compiler_may_have_a_launcher(self):
+        done = self.configure(CXX="ccache g++")
+        self.assertEqual(done.returncode, 0, done.stderr)
+
     def test_an_old_compiler_is_refused_in_one_sentence(self):
         compiler = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="ternmq-compiler-")), "old-g++")
         compiler.write_text('#!/bin/sh\n[ "$1" != -dumpfullversion ] || exec echo 14.2.0\nexec g++ "$@"\n')
@@ -136,6 +140,14 @@ class InstallToolchain(unittest.TestCase):
             done = self.install("node", cxx="echo 12.2.0", cmake="echo cmake version 4.4.0", micromamba=self.MICROMAMBA)
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertRegex((self.top / "path/micromamba.calls").read_text(), r"\Agxx_impl_linux-\w+=16\nnodejs=26\n\Z")
+
+    def test_a_second_gcc_is_used_and_never_overwritten(self):
+        done = self.install(cxx="echo 12.2.0", cmake="echo cmake version 4.4.0", **{"g++-16": "echo 16.1.0"})
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual((self.top / "build/toolchain/bin/c++").readlink(), self.top / "path/g++-16")
+        done = self.install(micromamba=self.MICROMAMBA, **{"g++-16": "exit 1"})
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual((self.top / "path/g++-16").read_text(), "#!/bin/sh\nexit 1\n")
 
     def test_an_interrupt_ends_it_although_micromamba_succeeds(self):
         done = self.install(cxx="echo 12.2.0", micromamba="kill -INT $PPID")

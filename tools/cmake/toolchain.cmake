@@ -4,7 +4,7 @@
 function(tern_require_compiler command name version minimum)
   if(version VERSION_LESS minimum)
     message(FATAL_ERROR "TernMQ needs ${name} ${minimum} or later, and ${command} is ${name} ${version}. "
-      "To use the compiler in PATH, unset CXX and run cmake with --fresh. See \"Toolchain\" in deploy/docs/development.md.")
+      "If CXX names it, unset CXX. Then use tools/run, or follow \"Toolchain\" in deploy/docs/development.md.")
   endif()
 endfunction()
 
@@ -19,7 +19,9 @@ if(NOT CMAKE_LIBRARY_ARCHITECTURE)
 endif()
 
 block(PROPAGATE TERN_RUNTIME_LIBRARIES CMAKE_BUILD_RPATH)
-  set(gcc ${CMAKE_CXX_COMPILER})
+  # CXX may have several words, as in "ccache g++".
+  separate_arguments(arguments UNIX_COMMAND "${CMAKE_CXX_COMPILER_ARG1}")
+  set(gcc ${CMAKE_CXX_COMPILER} ${arguments})
   if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
     tern_require_compiler(${CMAKE_CXX_COMPILER} clang ${CMAKE_CXX_COMPILER_VERSION} 22)
     # Otherwise clang takes the C++ library of the system's GCC.
@@ -33,9 +35,9 @@ block(PROPAGATE TERN_RUNTIME_LIBRARIES CMAKE_BUILD_RPATH)
   tern_ask_gcc(gcc_version -dumpfullversion)
   # tools/install-toolchain may find no cross compiler that is newer than GCC 15.
   if(CMAKE_CROSSCOMPILING)
-    tern_require_compiler(${gcc} GCC ${gcc_version} 15)
+    tern_require_compiler("${gcc}" GCC ${gcc_version} 15)
   else()
-    tern_require_compiler(${gcc} GCC ${gcc_version} 16)
+    tern_require_compiler("${gcc}" GCC ${gcc_version} 16)
   endif()
 
   # This is the file that the linker takes. Asked for libstdc++.so.6, GCC may name the system's.
