@@ -22,15 +22,23 @@ set_tests_properties(skipped PROPERTIES SKIP_RETURN_CODE 77)
 
 
 class Times(unittest.TestCase):
-    def test_phases_and_labels_precede_an_unchanged_summary(self):
+    def run_ctest(self, arguments=""):
         build = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (build / "CTestTestfile.cmake").write_text(TESTS)
         (build / "times").mkdir()
         (build / "times/start").touch()
         (build / "times/phases").write_text("10,2 15,0 3,1 build the broker\n")
-        command = f"set -o pipefail; ctest -j4 --output-on-failure --no-label-summary | '{TOP}/tools/test-times' ."
-        done = subprocess.run(["bash", "-c", command], cwd=build, env={**os.environ, "TERN_TEST_TIMES": str(build / "times")},
+        command = f"set -o pipefail; ctest -j4 --output-on-failure --no-label-summary {arguments} | '{TOP}/tools/test-times' ."
+        return subprocess.run(["bash", "-c", command], cwd=build, env={**os.environ, "TERN_TEST_TIMES": str(build / "times")},
                               capture_output=True, text=True)
+
+    def test_a_run_without_failures_has_its_times_too(self):
+        done = self.run_ctest("-R skipped")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, r"(?s)PHASE.* total\n\n100% tests passed")
+
+    def test_phases_and_labels_precede_an_unchanged_summary(self):
+        done = self.run_ctest()
         self.assertEqual(done.returncode, 8, done.stderr)
         self.assertRegex(done.stdout, r"(?s)out of 7\n.*LABEL.* total\n\n75% tests passed, 1 tests failed out of 4\n.*Skipped")
         rows = {name: (int(wall), int(cpu)) for wall, cpu, name in re.findall(r"(?m)^ +(\d+) +(\d+)  (.*)$", done.stdout)}
