@@ -83,6 +83,24 @@ class OnOtherSystems(unittest.TestCase):
 
 
 class Scripts(unittest.TestCase):
+    def test_help_describes_them_and_does_nothing_else(self):
+        # Each runs as a lone copy without apt or CMake in its PATH, so one that ignores --help can do no harm.
+        top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="ternmq-help-")))
+        (top / "tools").mkdir()
+        (top / "path").mkdir()
+        for name in ("bash", "dirname", "readlink", "sed", "uname"):
+            (top / "path" / name).symlink_to(shutil.which(name))
+        scripts = [path for path in (TOP / "tools").iterdir()
+                   if path.is_file() and path.read_text().startswith("#!/usr/bin/env bash\n")]
+        self.assertIn(TOP / "tools/run", scripts)
+        for script in scripts:
+            with self.subTest(script.name):
+                copy = pathlib.Path(shutil.copy(script, top / "tools"))
+                done = subprocess.run([copy, "--help"], env={"PATH": str(top / "path"), "HOME": str(top)}, text=True,
+                                      stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+                copy.unlink()
+                self.assertEqual(done.stdout.splitlines()[0], script.read_text().splitlines()[1].removeprefix("# "))
+
     def test_they_configure_a_clone_that_was_moved(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="ternmq-moved-")))
         clone = folder / "first"
