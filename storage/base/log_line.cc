@@ -1,10 +1,10 @@
 #include "storage/base/log_line.h"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <cmath>
+#include <format>
 #include <iterator>
 #include <type_traits>
 
@@ -121,11 +121,8 @@ void AppendValue(const Field::Value& value, Format format, std::string& out) {
 }
 
 void AppendTime(std::chrono::system_clock::time_point time, std::string& out) {
-  const auto seconds = std::chrono::floor<std::chrono::seconds>(time);
-  const auto milliseconds =
-      std::chrono::duration_cast<std::chrono::milliseconds>(time - seconds).count();
-  fmt::format_to(std::back_inserter(out), "{:%Y-%m-%dT%H:%M:%S}.{:03}Z",
-                 fmt::gmtime(std::chrono::system_clock::to_time_t(seconds)), milliseconds);
+  std::format_to(std::back_inserter(out), "{:%FT%T}Z",
+                 std::chrono::floor<std::chrono::milliseconds>(time));
 }
 
 }  // namespace
