@@ -178,14 +178,26 @@ def explain_mounted_wildcard(d):
 def explain_takeover(d):
     if d.step["do"] == "connect":
         d.pair(Answer, lambda theirs, ours: (theirs, ours) == (("closed", None), ("closed", 0x8E)))
-        d.drop(d.missing, Message, lambda one: d.step["client"] == d.client and one.payload.startswith(d.client + ":") and
-               one.payload.endswith(":will") and ("closed", None) in d.theirs.seen[d.client])
+
+
+def is_will_of(client, message):
+    return message.payload.startswith(client + ":") and message.payload.endswith(":will")
+
+
+def was_closed(outcome, client):
+    return any(isinstance(one, Answer) and one.kind == "closed" for one in outcome.seen.get(client, []))
+
+
+@explains("Connection that the broker closes")
+def explain_own_will(d):
+    if d.client and d.step.get("client") == d.client and was_closed(d.theirs, d.client):
+        d.drop(d.missing, Message, lambda one: is_will_of(d.client, one))
 
 
 @explains("Will of a connection whose session is taken over and resumed", is_final=True)
 def explain_takeover_will(d):
-    if d.step["do"] == "connect" and d.step.get("resume") and ("closed", None) in d.theirs.seen.get(d.step["client"], []):
-        d.drop(d.extra, Message, lambda one: one.payload.startswith(d.step["client"] + ":") and one.payload.endswith(":will"))
+    if d.step["do"] == "connect" and d.step.get("resume") and was_closed(d.theirs, d.step["client"]):
+        d.drop(d.extra, Message, lambda one: is_will_of(d.step["client"], one))
 
 
 @explains("Delayed will of a session that ends first", is_final=True)
@@ -224,6 +236,13 @@ def explain_longer_queue(d):
         limit = settings["max_queued_messages"]
         if theirs >= limit and ours <= limit + settings.get("max_inflight_messages", 20):
             d.drop(d.extra, Message, lambda queued: True)
+
+
+@explains("Offline session with `per_listener_settings true`", is_final=True)
+def explain_offline_queue(d):
+    if (VERSION > (2, 0, 11) and d.script.get("settings", {}).get("per_listener_settings") and
+            d.step["do"] == "connect" and d.step.get("resume") and d.step["client"] == d.client):
+        d.drop(d.extra, Message, lambda queued: True)
 
 
 @explains("Message above a subscriber's Maximum Packet Size", is_final=True)

@@ -18,6 +18,7 @@ from shrink import shrink  # noqa: E402
 
 FIRST, SECOND = Message("a/x", "c2:1:0", 1, False), Message("a/x", "c2:1:1", 1, False)
 PUBLISH = {"do": "publish", "client": "c2", "topic": "a/x"}
+WITH_WILL = {"do": "connect", "client": "c1", "will": {"topic": "a/x"}}
 
 
 def find_kind(theirs, ours, step=PUBLISH, held=(), stalled=None, client="c1", resent=(), log="", earlier=(), **script):
@@ -75,6 +76,17 @@ class Verdicts(unittest.TestCase):
             connect = {"do": "connect", "client": "c2", "properties": {"session_expiry_interval": LONG_S},
                        "will": {"properties": {"will_delay_interval": delay}}}
             self.assertEqual(bool(find_kind([will], [], step, earlier=[connect])), differs)
+
+    def test_a_closed_connection_excuses_only_its_own_will(self):
+        step, closed = {**PUBLISH, "client": "c1"}, Answer("closed", 0x95)
+        for payload, answers, differs in (("c1:1:will", [closed], False), ("c2:1:will", [closed], True), ("c1:1:will", [], True)):
+            self.assertEqual(bool(find_kind([FIRST._replace(payload=payload), *answers], answers, step,
+                                            earlier=[WITH_WILL])), differs)
+
+    def test_a_takeover_excuses_the_will_with_and_without_disconnect(self):
+        step, will = {"do": "connect", "client": "c1", "resume": True}, FIRST._replace(payload="c1:1:will")
+        for answers, differs in (([Answer("closed", None)], False), ([Answer("closed", 0x8E)], False), ([], True)):
+            self.assertEqual(bool(find_kind(answers, [*answers, will], step, earlier=[WITH_WILL])), differs)
 
     def test_no_shared_group_may_be_joined_that_the_plugin_refuses(self):
         for topic_filter, differs in (("a/#", False), ("$share/g/a/#", True)):
