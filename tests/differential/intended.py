@@ -94,6 +94,13 @@ def explain_repeated_file(d):
                                     not d.script.get("settings", {}).get("per_listener_settings"))
 
 
+@explains("MQTT 5 bridge with a `$share` rule", is_final=True)
+def explain_shared_rule(d):
+    if d.number == 0 and d.theirs.stalled and not d.ours.stalled and VERSION > (2, 0, 11):
+        d.is_stall_explained = any(bridge.get("bridge_protocol_version") == "mqttv50" and "$share/" in rule
+                                   for bridge in d.script.get("bridges", []) for rule in bridge["topics"])
+
+
 @explains("Wrong password")
 def explain_wrong_password(d):
     if "password" in d.step or "dynsec" in d.script:
@@ -188,10 +195,15 @@ def was_closed(outcome, client):
     return any(isinstance(one, Answer) and one.kind == "closed" for one in outcome.seen.get(client, []))
 
 
-@explains("Connection that the broker closes")
+@explains("Will that matches its own client's subscription")
 def explain_own_will(d):
-    if d.client and d.step.get("client") == d.client and was_closed(d.theirs, d.client):
+    """Mosquitto writes it to the connection that ends. With QoS 0, it is then missing from the session's queue."""
+    if not d.client or d.step.get("client") != d.client:
+        return
+    if was_closed(d.theirs, d.client):
         d.drop(d.missing, Message, lambda one: is_will_of(d.client, one))
+    if d.step.get("resume") and d.script.get("settings", {}).get("queue_qos0_messages"):
+        d.drop(d.extra, Message, lambda one: is_will_of(d.client, one) and one.qos == 0)
 
 
 @explains("Will of a connection whose session is taken over and resumed", is_final=True)
