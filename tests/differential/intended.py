@@ -353,7 +353,7 @@ def explain_remote_session(d):
         return
     if d.step["do"] == "mend":
         d.drop(d.extra, Message, is_from_outage)
-        if d.client == "local retained":
+        if d.client in ("local retained", "remote retained"):  # With a `both` rule, Mosquitto sends the old value back.
             d.drop(d.missing, Message, is_deleted_in_outage)
     elif d.step == {"do": "restart", "side": "remote"}:  # it publishes pending wills when it stops
         d.drop(d.extra, Message, lambda one: one.payload.endswith(":will") and get_side(one.payload) == "remote")
@@ -406,6 +406,12 @@ def explain_retained_conflict(d):
 def explain_queued_deletion(d):
     drop_if_sides_agree(d, lambda direction, topics, theirs, ours: direction != "in" and ours is None and
                         any(step.get("empty") for step in list_outage_writes(d, "local", topics["local"])[-1:]))
+
+
+@explains("Retained value of QoS 2 that is replaced during an outage", is_final=True)
+def explain_overtaken_value(d):
+    drop_if_sides_agree(d, lambda direction, topics, theirs, ours: direction == "out" and len(theirs) == 2 and ours in theirs and
+                        any(step.get("qos") == 2 for step in list_outage_writes(d, "local", topics["local"])[:-1]))
 
 
 @explains("Incoming message with a wildcard in its Response Topic", is_final=True)
