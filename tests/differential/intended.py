@@ -252,9 +252,13 @@ def explain_longer_queue(d):
 
 @explains("Offline session with `per_listener_settings true`", is_final=True)
 def explain_offline_queue(d):
+    """TernMQ may send one copy for each matching subscription. Empty messages look alike, so they are not counted."""
+    def is_queued(message):
+        return (len(list_copies(d.ours, d.client, message)) if message.payload else 1) <= len(d.list_matching(message))
+
     if (VERSION > (2, 0, 11) and d.script.get("settings", {}).get("per_listener_settings") and
             d.step["do"] == "connect" and d.step.get("resume") and d.step["client"] == d.client):
-        d.drop(d.extra, Message, lambda queued: True)
+        d.drop(d.extra, Message, is_queued)
 
 
 @explains("Message above a subscriber's Maximum Packet Size", is_final=True)
@@ -410,7 +414,9 @@ def explain_queued_deletion(d):
 
 @explains("Retained value of QoS 2 that is replaced during an outage", is_final=True)
 def explain_overtaken_value(d):
-    drop_if_sides_agree(d, lambda direction, topics, theirs, ours: direction == "out" and len(theirs) == 2 and ours in theirs and
+    """The newer value is the one that Mosquitto has on its own side."""
+    drop_if_sides_agree(d, lambda direction, topics, theirs, ours: direction == "out" and len(theirs) == 2 and
+                        ours == list_retained(d.theirs, "local").get(topics["local"]) and
                         any(step.get("qos") == 2 for step in list_outage_writes(d, "local", topics["local"])[:-1]))
 
 

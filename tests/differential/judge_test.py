@@ -4,6 +4,7 @@ import json
 import pathlib
 import sys
 import unittest
+from unittest import mock
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path += [str(TESTS), str(TESTS / "integration")]
@@ -13,7 +14,7 @@ from compare import judge  # noqa: E402
 from generate import generate  # noqa: E402
 from intended import EXPLANATIONS, LOOP_MARK, MOUNTED_TOPIC  # noqa: E402
 from player import Outcome  # noqa: E402
-from script import LONG_S, format_script  # noqa: E402
+from script import LONG_S, SIDES, format_script  # noqa: E402
 from shrink import shrink  # noqa: E402
 
 FIRST, SECOND = Message("a/x", "c2:1:0", 1, False), Message("a/x", "c2:1:1", 1, False)
@@ -26,6 +27,14 @@ def find_kind(theirs, ours, step=PUBLISH, held=(), stalled=None, client="c1", re
     outcomes = [Outcome({client: seen}, {}, subscriptions, set(), set(resent), stall)
                 for seen, stall in ((theirs, None), (ours, stalled))]
     return judge({**script, "steps": [*earlier, step]}, len(earlier) + 1, *outcomes, lambda: log)[0].kind
+
+
+def find_kind_after_outage(theirs, ours, writes, rule, **bridge):
+    """`theirs` and `ours` are the payloads that the local and the remote side retain on a/x in the end, or None."""
+    outcomes = [Outcome({f"{side} retained": [Message("a/x", payload, 1, True)] if payload else []
+                         for side, payload in zip(SIDES, payloads)}, {}, {}, set(), set(), None) for payloads in (theirs, ours)]
+    steps = [{"do": "cut"}, *({**PUBLISH, "retain": True, **write} for write in writes), {"do": "mend"}]
+    return judge({"bridges": [{"topics": [rule], **bridge}], "steps": steps}, len(steps), *outcomes, lambda: "")[0].kind
 
 
 class Table(unittest.TestCase):
@@ -87,6 +96,28 @@ class Verdicts(unittest.TestCase):
         step, will = {"do": "connect", "client": "c1", "resume": True}, FIRST._replace(payload="c1:1:will")
         for answers, differs in (([Answer("closed", None)], False), ([Answer("closed", 0x8E)], False), ([], True)):
             self.assertEqual(bool(find_kind(answers, [*answers, will], step, earlier=[WITH_WILL])), differs)
+
+    def test_an_offline_queue_excuses_no_duplicate_and_no_other_topic(self):
+        options = {"step": {"do": "connect", "client": "c1", "resume": True}, "held": [{"filter": "a/#", "identifier": None}],
+                   "settings": {"per_listener_settings": True}}
+        with mock.patch("intended.VERSION", (2, 0, 21)):
+            self.assertFalse(find_kind([], [FIRST, SECOND], **options))
+            other = FIRST._replace(topic="b")
+            for theirs, ours in (([], [FIRST, FIRST]), ([FIRST], [FIRST, FIRST]), ([], [other]), ([FIRST], [])):
+                self.assertTrue(find_kind(theirs, ours, **options), ours)
+        with mock.patch("intended.VERSION", (2, 0, 11)):
+            self.assertTrue(find_kind([], [FIRST], **options))
+
+    def test_a_replaced_value_of_qos_2_must_be_the_newer_on_both_sides(self):
+        old, new = "c2:2:0", "c2:3:0"
+        for qos, ours, differs in ((2, (new, new), False), (2, (old, old), True), (2, (new, None), True), (1, (new, new), True)):
+            kind = find_kind_after_outage((new, old), ours, [{"qos": qos}, {"qos": 1}], "a/# out 2")
+            self.assertEqual(bool(kind), differs, ours)
+
+    def test_a_remote_session_excuses_only_a_value_that_was_deleted(self):
+        for write, differs in (({"qos": 1, "empty": True}, False), ({"qos": 1}, True)):
+            self.assertEqual(bool(find_kind_after_outage(("r1:1:0", "r1:1:0"), (None, None), [{"client": "r1", **write}],
+                                                         "a/# both 1", bridge_protocol_version="mqttv50")), differs)
 
     def test_no_shared_group_may_be_joined_that_the_plugin_refuses(self):
         for topic_filter, differs in (("a/#", False), ("$share/g/a/#", True)):
