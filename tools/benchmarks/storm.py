@@ -99,7 +99,7 @@ def run(options: argparse.Namespace) -> int:
         while len(cluster) * clients_per_node < options.clients:
             cluster.join()
         cells, errors = measure_storm(options, cluster.nodes, stack)
-    print_header("clients", "nodes", "back after, s", "returns", "CPU of all nodes, s", "largest node, MiB",
-                 "leases lost, coming / leaving")
+    print_header("clients", "nodes", "back after, s", "reconnects", "CPU of all nodes, s", "largest node, MiB",
+                 "leases lost while clients connect / disconnect")
     print_row(*cells)
     return print_failures(errors)

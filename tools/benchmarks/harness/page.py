@@ -60,6 +60,7 @@ FIGURES = {
     "memory.node": Figure("memory", "Empty node", "bytes", "MB", lambda size: size / 1e6),
     "failover.publish": Figure("failover", "kill -9", "PUBACK, median", "s"),
     "failover.session": Figure("failover", "kill -9", "session, median", "s"),
+    "failover.hang": Figure("failover", "SIGSTOP", "PUBACK, median", "s"),
     "capacity.3": calculate_capacity(1 / 3),
     "capacity.16": calculate_capacity(1 / 16),
     "capacity.20": calculate_capacity(1 / 20),
