@@ -164,9 +164,11 @@ void Writer::TakeReply(const std::shared_ptr<const streams::Reply>& reply) {
   }
 }
 
+// The filter may have changed since a message became a dead letter. A retry has removed it from the
+// dead letters, so passing over it would lose it.
 bool Writer::IsForSink(const streams::Record& record) const {
-  return (record.only_for == 0 || record.only_for == definition_.id) &&
-         (definition_.filter.empty() || mqtt::Matches(definition_.filter, record.message.topic));
+  if (record.only_for != 0) return record.only_for == definition_.id;
+  return definition_.filter.empty() || mqtt::Matches(definition_.filter, record.message.topic);
 }
 
 void Writer::TakePage(Partition& partition, const streams::Reply& reply) {

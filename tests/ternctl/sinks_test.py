@@ -106,6 +106,20 @@ class CommonCases:
         self.await_sink(written="1", dead_letters="1")
         self.assertEqual((self.take_written(), self.read("@.dead")), (["colder"], ["hot"]))
 
+    def test_a_retried_dead_letter_is_written_although_the_filter_has_changed(self):
+        self.add_sink()
+        self.service.answer = lambda request: (400, {}, b"not yet")
+        client = self.connect()
+        client.publish_acked(f"{self.name}/old", b"old")
+        self.await_sink(dead_letters="1")
+        self.service.answer = accept
+        self.configure(self.nodes, {**self.sink, "filter": f"{self.name}/new"})
+        self.await_sink(filter=f"{self.name}/new", state="running")
+        client.publish_acked(f"{self.name}/old", b"outside")
+        self.assertEqual(self.ctl("sink retry @"), "retried 1 dead letter\n")
+        self.await_sink(written="1", dead_letters="0", lag_messages="0")
+        self.assertEqual(self.take_written(), ["old"])
+
     def test_only_a_sink_that_no_node_has_is_deleted(self):
         self.add_sink()
         self.configure(self.nodes[1:])
