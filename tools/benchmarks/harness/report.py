@@ -39,7 +39,7 @@ Part = tuple[str, int, Callable[[Report], None]]  # name, time limit in seconds,
 
 def at_most(figure: str, value: float, limit: float, unit: str = "", digits: int = 0) -> Row:
     target = f"at most {round(limit, 2):,g} {unit}".strip() if limit else "0"
-    return Row(figure, f"{value:,.{digits}f} {unit}".strip(), target, value <= limit)
+    return Row(figure, f"{value:z,.{digits}f} {unit}".strip(), target, value <= limit)
 
 
 def all_of(figure: str, count: int, expected: int) -> Row:
