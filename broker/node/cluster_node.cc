@@ -10,7 +10,6 @@
 #include "broker/config/field.h"
 #include "cluster/bootstrap/membership_watch.h"
 #include "cluster/life/succession.h"
-#include "cluster/peer/nobody_listens.h"
 #include "storage/base/log.h"
 
 namespace tern::node {
@@ -69,10 +68,7 @@ ClusterNode::ClusterNode(const OpenPort& open_port, Options options, const Membe
                    options_.keepers,
                    options_.formats,
                    [this](directory::Node::Duty duty) { OnDuty(duty); },
-                   [this] { OnLeft(); },
-                   [this](const std::string& address, std::function<void()> ended) {
-                     FindEnd(address, std::move(ended));
-                   }} {
+                   [this] { OnLeft(); }} {
   environment_.body_limits = options_.body_limits;
   environment_.placement = options_.placement;
   environment_.disk_alarm = options_.disk_alarm;
@@ -97,23 +93,8 @@ bool ClusterNode::IsDrainComplete() const {
 
 void ClusterNode::Stop() {
   channel_->Stop();
-  {
-    const std::scoped_lock lock(search_->mutex);
-    search_->over = true;
-  }
   // Their timers belong to reactors, which end before this.
   for (Home& home : reactors_) home.drain.reset();
-}
-
-void ClusterNode::FindEnd(const std::string& address, std::function<void()> ended) {
-  if (options_.io == nullptr) return;
-  disk::IoPool::Task look = [address, ended = std::move(ended), search = search_] {
-    if (!peer::NobodyListens(address)) return;
-    const std::scoped_lock lock(search->mutex);
-    if (!search->over) ended();
-  };
-  // A full queue is no matter: the node is declared down all the same, only later.
-  static_cast<void>(options_.io->TryRun(look));
 }
 
 // Frozen reactors sleep until they are told.

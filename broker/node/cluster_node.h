@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
@@ -37,8 +36,7 @@ class ClusterNode {
     life::PlacementOptions placement;
     directory::FormatVersion formats = life::kUnderstood;
     std::size_t question_bytes = question::kBytesMax;  // see question::Questions
-    // For what waits for files or other machines; ends before this. Null: nobody looks after silent
-    // nodes, and no disk says that its node has left.
+    // For disk writes; it ends before this object. Null: no disk says that its node has left.
     disk::IoPool* io = nullptr;
     std::function<void()> keep_left;  // there, before this node goes for good
     life::DiskAlarm disk_alarm;
@@ -69,13 +67,6 @@ class ClusterNode {
   void Stop();
 
  private:
-  // The task of the I/O pool that looks after one may be there when the worker is not.
-  struct Search {
-    std::mutex mutex;
-    bool over = false;
-  };
-
-  void FindEnd(const std::string& address, std::function<void()> ended);
   void OnLease(std::uint64_t until_ms);
   void OnEnd();
   void OnDuty(directory::Node::Duty duty);
@@ -101,7 +92,6 @@ class ClusterNode {
   Gauge disk_knows_;
   bool left_ = false;  // as main was told
   replica::ClusterEnvironment environment_;
-  const std::shared_ptr<Search> search_ = std::make_shared<Search>();
 };
 
 // The longest frame between nodes: every message of a client has to fit, with what is beside it.

@@ -237,7 +237,6 @@ void LeaderBalancer::RecheckLinks(std::uint64_t now_ms) {
 void LeaderBalancer::Suspect(const directory::Node& node, bool led_directory) {
   HastenElections(node.id);
   if (!range_.is_first()) return;
-  environment_.on_suspect(node);
   // One voter campaigns at once, so that no random timeout has to choose among them.
   const directory::Directory& directory = member_.directory();
   const std::vector<NodeId> up = directory.nodes().Up();

@@ -29,8 +29,6 @@ class LeaderBalancer {
     std::function<bool(NodeId)> is_linked;
     // Whether a replica on this node has diverged and awaits a snapshot.
     std::function<bool()> is_resyncing;
-    // The link to this node broke, so its process may have ended.
-    std::function<void(const directory::Node&)> on_suspect;
   };
 
   explicit LeaderBalancer(Environment environment);

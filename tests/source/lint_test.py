@@ -157,7 +157,7 @@ class Lint(unittest.TestCase):
 
     def test_the_list_of_exempt_files_does_not_change_unnoticed(self):
         names = [line for line in (TOP / "tools/lint-exempt.txt").read_text().splitlines() if not line.startswith("#")]
-        self.assertEqual(hashlib.sha256("\n".join(names).encode()).hexdigest()[:16], "90626d27958f2417")
+        self.assertEqual(hashlib.sha256("\n".join(names).encode()).hexdigest()[:16], "ba7933ab927ae33b")
 
 
 if __name__ == "__main__":

@@ -116,16 +116,8 @@ ClusterMembership::ClusterMembership(const ClusterEnvironment& environment, Cont
 }
 
 life::LeaderBalancer ClusterMembership::MakeBalancer() {
-  const auto on_suspect = [this](const directory::Node& node) {
-    if (!environment_.find_end) return;
-    const auto ended = [this, number = NumberOf(node.id), incarnation = node.incarnation.raw()] {
-      store_->routes().ProcessEnded(number, incarnation);
-    };
-    environment_.find_end(node.address, [this, ended] { loop_.PostCall(ended); });
-  };
   return life::LeaderBalancer({member_, [this](directory::NodeId node) { return IsLinked(node); },
-                               [this] { return transfers_->compared().mending.Value() != 0; },
-                               on_suspect});
+                               [this] { return transfers_->compared().mending.Value() != 0; }});
 }
 
 wire::GroupTransport::Options ClusterMembership::MakeTransportOptions() {

@@ -57,9 +57,6 @@ struct ClusterEnvironment {
   // leave and nobody lacks it any more. Null: neither ever happens.
   std::function<void(directory::Node::Duty)> on_duty;
   std::function<void()> on_left;
-  // Calls `ended`, on any thread, when the process that listened there turns out to have ended;
-  // perhaps never. Null: nobody finds out before it is declared down.
-  std::function<void(const std::string& address, std::function<void()> ended)> find_end;
   BodyLimits body_limits = {};
   life::PlacementOptions placement = {};
   life::DiskAlarm disk_alarm = {};

@@ -28,11 +28,6 @@ void MessageForwarder::RemovePeer(NodeNumber node) {
   peers_.erase(found);
 }
 
-void MessageForwarder::SetPeerExited(NodeNumber node, bool has_exited) {
-  const auto found = peers_.find(node);
-  if (found != peers_.end()) found->second.has_exited = has_exited;
-}
-
 void MessageForwarder::Forward(const request::Publish& publish) {
   const RequestNumber& number = publish.number;
   Envelope envelope{{number.source, number.number, number.oldest}, publish.origin, false, {}};
@@ -160,8 +155,7 @@ MessageForwarder::Countdown MessageForwarder::AwaitHeldMessages(Peer& peer,
 bool MessageForwarder::IsReady(const PendingEnd& end) const {
   const auto is_pending = [this](const PeerStream::Receipt& receipt) {
     const auto peer = peers_.find(receipt.node);
-    return peer != peers_.end() && !peer->second.has_exited &&
-           peer->second.stream.IsPending(receipt);
+    return peer != peers_.end() && peer->second.stream.IsPending(receipt);
   };
   return std::ranges::all_of(end.countdowns, [](const Countdown& left) { return *left == 0; }) &&
          std::ranges::none_of(end.receipts, is_pending);
@@ -179,7 +173,7 @@ void MessageForwarder::Flush(std::uint64_t now_ms) {
 void MessageForwarder::ReleaseWaiters() {
   for (auto& [node, peer] : peers_) {
     while (!peer.unacknowledged.empty() &&
-           (peer.unacknowledged.front().record <= peer.stream.answered() || peer.has_exited)) {
+           peer.unacknowledged.front().record <= peer.stream.answered()) {
       CompleteMessage(peer.unacknowledged.front());
       peer.unacknowledged.pop_front();
     }

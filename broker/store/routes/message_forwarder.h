@@ -3,7 +3,8 @@
 // A publish of QoS 1 or 2 is answered when the peer has the message or is down, however long that
 // takes: after an earlier answer the client could continue on another node and overtake it, and it
 // would be lost if this node died (G3, G4). For the same reason the end of a connection waits for
-// its messages. A process that has exited has no clients, and is not waited for.
+// its messages. Only the directory says that a peer is down: a firewall can refuse connections to a
+// node that goes on serving its subscribers.
 //
 // A message with a large payload waits in the BodySender, with the later messages of its publisher
 // or outbox.
@@ -49,7 +50,6 @@ class MessageForwarder {
   // `stream` is valid until RemovePeer(), which answers all tickets.
   void AddPeer(NodeNumber node, PeerStream& stream);
   void RemovePeer(NodeNumber node);
-  void SetPeerExited(NodeNumber node, bool has_exited);
   [[nodiscard]] const PeerStream* FindStream(NodeNumber node) const {
     const auto found = peers_.find(node);
     return found == peers_.end() ? nullptr : &found->second.stream;
@@ -82,7 +82,6 @@ class MessageForwarder {
 
     PeerStream& stream;
     BodySender sender;
-    bool has_exited = false;
     std::deque<Unacknowledged> unacknowledged;
   };
   struct PendingEnd {

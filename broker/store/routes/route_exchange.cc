@@ -22,12 +22,10 @@ class RouteExchange::Peer final : private PeerRecordHandler {
         port_(*owner.environment_.port),
         node_(node),
         name_(name),
-        incarnation_(incarnation),
         outgoing_(port_, name, owner.incarnation_, ++owner.last_epoch_, incarnation),
         bodies_(owner.environment_.bodies) {}
 
   [[nodiscard]] const std::string& name() const { return name_; }
-  [[nodiscard]] std::uint64_t incarnation() const { return incarnation_; }
   [[nodiscard]] PeerStream& outgoing() { return outgoing_; }
 
   void ReceiveRecord(const stream::Record& record, std::uint64_t now_ms) {
@@ -78,7 +76,6 @@ class RouteExchange::Peer final : private PeerRecordHandler {
   wire::StreamPort& port_;
   const NodeNumber node_;
   const std::string name_;
-  const std::uint64_t incarnation_;
   PeerStream outgoing_;
   BodyReceiver bodies_;
   std::size_t delayed_records_ = 0;  // received, and not acknowledged yet
@@ -130,12 +127,6 @@ void RouteExchange::Remove(NodeNumber node) {
   peers_.erase(peer);
 }
 
-void RouteExchange::ProcessEnded(NodeNumber node, std::uint64_t incarnation) {
-  const auto peer = peers_.find(node);
-  if (peer == peers_.end() || peer->second->incarnation() != incarnation) return;
-  forwarder_.SetPeerExited(node, true);
-}
-
 void RouteExchange::Flush(std::uint64_t now_ms) {
   now_ms_ = now_ms;
   table_.Sweep();
@@ -157,7 +148,6 @@ void RouteExchange::Take(const std::string& name, const stream::Record& record) 
   const auto peer = std::ranges::find_if(
       peers_, [&name](const auto& each) { return each.second->name() == name; });
   if (peer == peers_.end()) return;
-  forwarder_.SetPeerExited(peer->first, false);
   peer->second->ReceiveRecord(record, now_ms_);
 }
 

@@ -58,9 +58,6 @@ class RouteExchange final : private wire::Taker {
   // A peer, or this node.
   void SetUp(NodeNumber node);
   void Remove(NodeNumber node);
-  // Nothing listens at this incarnation's address, so its acknowledgements of messages are not
-  // awaited until it sends something. SUBACKs still wait: only the directory declares it down.
-  void ProcessEnded(NodeNumber node, std::uint64_t incarnation);
   // Any thread, as of the last turn. This node has the routes of the peer's clients.
   [[nodiscard]] bool Heard(NodeNumber node) const {
     return states_[node.raw()] >= PeerState::kHeard;

@@ -95,10 +95,9 @@ std::unique_ptr<peer::Channel> OpenPort(peer::SimulatedNet& net, const node::Mem
 // The store's view of the lease only; the reactors keep the real one.
 replica::ClusterEnvironment ReplaceLease(const replica::ClusterEnvironment& real,
                                          const net::Licence& lease) {
-  return {real.channel,  real.record,  real.name,         real.boot,     lease,
-          real.on_lease, real.on_end,  real.routes_known, real.desk,     real.replication_factor,
-          real.formats,  real.on_duty, real.on_left,      real.find_end, real.body_limits,
-          real.placement};
+  return {real.channel,  real.record,  real.name,         real.boot,        lease,
+          real.on_lease, real.on_end,  real.routes_known, real.desk,        real.replication_factor,
+          real.formats,  real.on_duty, real.on_left,      real.body_limits, real.placement};
 }
 
 // Fault::kOnlyTemplatesSent.

@@ -403,43 +403,6 @@ TEST_F(RouteExchangeLargeTest, ADroppedItemOfQos0IsAnswered_G9) {
   EXPECT_EQ(b_.answers.published, std::vector<std::uint64_t>{2});
 }
 
-TEST_F(RouteExchangeTest, NobodyWaitsForAProcessThatHasEnded) {
-  const net::ConnectionHandle publisher(32, 1, 1);
-  a_.Subscribe("t");
-  Meet();
-  net_.Cut(b_.name, a_.name);
-  const session::SlotPick slot{};
-  const auto publish = [&](std::uint64_t number) {
-    b_.PublishTo(kA, Message("t", mqtt::QoS::k1), {publisher, 0}, {&slot, 1}, {publisher, number});
-  };
-  publish(1);
-  bool ended = false;
-  bool known = false;
-  b_.neighbours->AwaitMessagesOf(publisher, [&] { ended = true; });
-  b_.Subscribe("new");
-  b_.neighbours->Await([&] { known = true; });
-  Steps();
-  EXPECT_TRUE(b_.answers.published.empty());
-  b_.neighbours->ProcessEnded(NodeNumber(0), 0);
-  Steps();
-  EXPECT_TRUE(b_.answers.published.empty()) << "an earlier life says nothing of this one";
-  b_.neighbours->ProcessEnded(NodeNumber(0), 1);
-  publish(2);
-  Steps();
-  EXPECT_EQ(b_.answers.published, (std::vector<std::uint64_t>{1, 2}));
-  EXPECT_TRUE(ended);
-  EXPECT_FALSE(known) << "only the directory says who may publish no more (G3)";
-  // Something refused for it, and it lives: it gets all, and is waited for again.
-  net_.Heal(b_.name, a_.name);
-  a_.Subscribe("other");
-  Steps();
-  EXPECT_EQ(a_.reactors.topics.size(), 2U);
-  net_.Cut(b_.name, a_.name);
-  publish(3);
-  Steps();
-  EXPECT_EQ(b_.answers.published.size(), 2U);
-}
-
 TEST_F(RouteExchangeTest, AMessageForAGroupReachesItsMembersOnly) {
   a_.index.Apply(Change::Shared("g", "t", Destination::Reactor(0), 1, 1));
   a_.neighbours->RouteChanged("g", "t");
