@@ -24,6 +24,8 @@ std::string_view ToString(CloseCause cause) noexcept {
       return "taken_over";
     case CloseCause::kRequested:
       return "requested";
+    case CloseCause::kNoLease:
+      return "no_lease";
   }
   return "unknown";
 }

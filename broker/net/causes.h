@@ -18,8 +18,9 @@ enum class CloseCause : std::uint8_t {
   kTimeout,       // Connect timeout, keep alive, no progress.
   kTakenOver,     // Another connection took the client's place.
   kRequested,     // The peer said goodbye, or an operator asked.
+  kNoLease,       // The reactor was frozen for too long.
 };
-inline constexpr std::size_t kCloseCauses = 10;
+inline constexpr std::size_t kCloseCauses = 11;
 [[nodiscard]] std::string_view ToString(CloseCause cause) noexcept;
 
 // Reading goes on when every cause that paused it has resumed it.

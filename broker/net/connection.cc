@@ -291,6 +291,16 @@ void Connection::Stop(std::uint32_t linger_ms) {
   CloseAfterFlush(CloseCause::kShutdown, linger_ms);
 }
 
+// Ends the output without sending any of it (G8). The input stays in the socket, so a DISCONNECT
+// still counts if the lease returns (G6). To the cluster this is a client that has left by itself.
+void Connection::Dismiss() {
+  if (closing() || (state_ & (kFinSent | kOutputBroken)) != 0) return;
+  HalfClose(CloseCause::kNoLease, kReadToEndMsMax);
+  BreakOutput();
+  state_ |= kFinSent;
+  pipe_->ShutdownWrite(cause_);
+}
+
 void Connection::CloseNow(CloseCause cause) {
   Fail(cause);
 }
@@ -303,6 +313,10 @@ void Connection::Abort(CloseCause cause) {
 
 void Connection::OnDeadline() {
   if ((state_ & kCloseDelayed) != 0) return Abort(CloseCause::kTimeout);
+  // The time for reading the remaining input does not pass while nothing may be read.
+  if ((state_ & kOutputBroken) != 0 && reactor_.input_suspended()) {
+    return finish_->Restart(kReadToEndMsMax);
+  }
   Fail(CloseCause::kTimeout);
 }
 

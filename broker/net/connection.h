@@ -10,6 +10,7 @@
 //   turn)
 //   open --HalfClose--> half closed (flush, FIN; as open for input and for closing)
 //   open --reset by the peer--> half closed (output dropped; what the peer had sent is still read)
+//   open --reactor frozen for too long--> half closed (the same, but the peer gets a FIN)
 //
 // Input that was read before the end is delivered before the handler is told, see
 // Handler::DelaysClose().
@@ -188,7 +189,7 @@ class Connection {
     kTold = 1U << 16,           // OnClosed() was called.
     kTellsRoom = 1U << 17,      // Events tell when there is room to write.
     kHalfClosed = 1U << 18,     // HalfClose() was called.
-    kOutputBroken = 1U << 19,   // The peer has reset the connection; nothing more is written.
+    kOutputBroken = 1U << 19,   // Reset by the peer, or dismissed; nothing more is written.
     kCloseDelayed = 1U << 20,   // The handler has delayed OnClosed().
     kAborted = 1U << 21,        // It may not, or no longer.
     kKeepsReading = 1U << 22,   // KeepReadingWhileCongested() was called.
@@ -223,6 +224,7 @@ class Connection {
   void TellClosed();
   void OnDeadline();
   void Stop(std::uint32_t linger_ms);
+  void Dismiss();
 
   void WriteSome();
   bool Written(const IoResult& result, std::size_t offered);

@@ -7,7 +7,11 @@ namespace tern::net {
 
 Finish::Finish(Connection& connection, std::uint32_t linger_ms)
     : connection_(connection), deadline_(*this) {
-  connection.reactor().ArmDeadline(deadline_, connection.reactor().now_ms() + linger_ms);
+  Restart(linger_ms);
+}
+
+void Finish::Restart(std::uint32_t linger_ms) {
+  connection_.reactor().ArmDeadline(deadline_, connection_.reactor().now_ms() + linger_ms);
 }
 
 void Finish::OnTimer(Timer& timer, std::uint64_t now_ms) {

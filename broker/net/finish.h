@@ -14,6 +14,8 @@ class Finish final : private TimerOwner {
  public:
   Finish(Connection& connection, std::uint32_t linger_ms);
 
+  void Restart(std::uint32_t linger_ms);
+
  private:
   void OnTimer(Timer& timer, std::uint64_t now_ms) override;
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "storage/base/check.h"
+#include "storage/base/log.h"
 
 namespace tern::net {
 namespace {
@@ -125,10 +126,12 @@ void Reactor::OnEvents(std::span<const epoll_event> events) {
 
 void Reactor::ReadReady() {
   if (!MayServe()) {
-    if (!suspended_since_ms_) suspended_since_ms_ = now_ms();
-    return;
+    if (suspended_since_ms_) return;
+    suspended_since_ms_ = now_ms();
+    return ArmAfter(freeze_timer_, options_.freeze_ms_max);
   }
   if (suspended_since_ms_) {
+    freeze_timer_.Cancel();
     deadlines().StartGrace(now_ms(), now_ms() - *suspended_since_ms_);
     suspended_since_ms_.reset();
   }
@@ -223,9 +226,20 @@ void Reactor::OnStop() {
 }
 
 void Reactor::OnTimer(Timer& timer, std::uint64_t now_ms) {
-  (void)timer;
   (void)now_ms;
+  if (&timer == &freeze_timer_) return DismissAll();
   GiveUpAll();
+}
+
+// Once is enough: a connection that comes later is not answered, and its handler times it out.
+void Reactor::DismissAll() {
+  const std::int64_t count = counters_.connections.Value();
+  if (count == 0) return;
+  log::Warn("still no serving lease; disconnecting clients so that they can move to another node",
+            {{"reactor", id()}, {"connections", count}});
+  for (const Slot& slot : slots_) {
+    if (slot.connection != nullptr) slot.connection->Dismiss();
+  }
 }
 
 // In a turn, and not by the destructor: handlers need not live as long as the reactor.

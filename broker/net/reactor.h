@@ -11,7 +11,8 @@
 // do so in Handler::OnStop().
 //
 // With a licence that has run out the reactor is *frozen*: it reads no connection and writes none,
-// and what they bring waits. Whoever renews the licence wakes it.
+// and what they bring waits. Whoever renews or ends the licence wakes it. After freeze_ms_max it
+// dismisses its connections, because an isolated node never hears that it was declared down.
 #pragma once
 
 #include <atomic>
@@ -39,6 +40,8 @@ struct ReactorOptions {
   std::size_t retained_chunk_bytes = ChunkPool::kDefaultRetainedBytes;
   std::uint32_t stop_linger_ms = 2000;
   const Licence* licence = nullptr;  // null: it may always serve
+  // Well above the time in which a cluster with a quorum serves again (G14).
+  std::uint32_t freeze_ms_max = 20'000;
 };
 
 class Reactor;
@@ -129,6 +132,7 @@ class Reactor final : public Loop, private TimerOwner {
   void EndClosing();
   void OnTimer(Timer& timer, std::uint64_t now_ms) override;
   void GiveUpAll();
+  void DismissAll();
   void Destroy(Connection& connection);
 
   const ReactorOptions options_;
@@ -149,6 +153,7 @@ class Reactor final : public Loop, private TimerOwner {
   std::vector<ConnectionHandle> closing_;
   std::vector<ConnectionHandle> work_;  // The list that is being worked off.
   Timer stop_deadline_{*this};
+  Timer freeze_timer_{*this};
   bool frozen_ = false;
   std::optional<std::uint64_t> suspended_since_ms_;
   alignas(64) std::atomic<std::uint32_t> load_{0};

@@ -97,12 +97,12 @@ void ClusterNode::Stop() {
   for (Home& home : reactors_) home.drain.reset();
 }
 
-// Frozen reactors sleep until they are told.
+// An idle reactor sleeps until it is told that a freeze has begun or ended.
 void ClusterNode::OnLease(std::uint64_t until_ms) {
   const std::uint64_t previous_ms = licence_.until_ms();
   licence_.SetUntil(until_ms);
   // The clock is read last, because the previous lease may expire until the new one is stored.
-  if (until_ms == 0 || licence_.NowMs() < previous_ms) return;
+  if (until_ms != 0 && licence_.NowMs() < previous_ms) return;
   for (const Home& home : reactors_) home.reactor->PostCall([] {});
 }
 

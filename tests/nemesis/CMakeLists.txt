@@ -51,7 +51,7 @@ if(TARGET ternmq)
     tern_nemesis_test(every_fault --cluster 3 --haproxy --load 0.2 --rest 0.05 --set cluster.shards=4
       --fault everything --kills 100000 --seconds 100 --seed 1)
     set_tests_properties(nemesis.every_fault PROPERTIES LABELS "integration;slow;long" TIMEOUT 1200)
-    foreach(name wrong_clock nodes rejecting_firewall slow_disk stuck)
+    foreach(name wrong_clock nodes unreachable_node slow_disk stuck)
       tern_python_test(nemesis.${name} ${name}_test.py TIMEOUT 300 LABELS integration
         ENVIRONMENT TERN_FAULTY_DISK=$<TARGET_FILE:faulty_disk> TERN_JUMPING_CLOCK=$<TARGET_FILE:jumping_clock>)
     endforeach()

@@ -6,13 +6,13 @@ import unittest
 
 from slow_disk_test import DEADLINE_S, HANG_S, add_faulty_disk, connect_durable_client  # sets the module path
 
-import network
 from control_thread_test import stop_store_thread
 from lost_quorum_test import run_ternctl
+from namespaced_nodes import NamespacedNodes
 from problems_test import await_complete_check, await_problems
 from raw_client import RawClient
 from support.broker_process import BrokerProcess, wait_for
-from support.cluster import Cluster, cluster_settings, leads_directory
+from support.cluster import Cluster, leads_directory
 
 AGE = "ternmq_store_oldest_request_seconds"
 
@@ -57,21 +57,8 @@ class ThreeNodes(unittest.TestCase):
             await_problems(nodes[1], (), {("store_stuck", "tern-0")})
 
     def test_every_node_names_both_ends_of_a_cut_link(self):
-        if trouble := network.trouble():
-            self.skipTest(trouble)
-        links = self.enterContext(contextlib.closing(network.Network(3)))
-        nodes = [BrokerProcess(settings={**own, "cluster.shards": 3}) for own in cluster_settings(3, links.hosts)]
-
-        def run_on_each(function):
-            results = []
-            for place, node in zip(links.places, nodes):
-                with place:
-                    results.append(function(node))
-            return results
-
-        self.addCleanup(run_on_each, BrokerProcess.cleanup)
-        run_on_each(lambda node: node.start(ready=False))
-        run_on_each(lambda node: await_complete_check(node.await_ready(DEADLINE_S)))
+        nodes = NamespacedNodes(self)
+        links, run_on_each = nodes.links, nodes.run_on_each
         one, other, *_ = [number for number, leads in enumerate(run_on_each(leads_directory)) if not leads]
         broken = {("link_broken", f"tern-{one},tern-{other}")}
         links.cut(one, other)

@@ -13,13 +13,13 @@ constexpr std::uint64_t kNever = ~std::uint64_t{0};
 
 class FrozenReactor : public ReactorTest {
  protected:
-  explicit FrozenReactor(std::unique_ptr<Licence> licence = std::make_unique<Licence>())
-      : ReactorTest(With(*licence)), licence_(std::move(licence)) {
+  explicit FrozenReactor(ReactorOptions options = {},
+                         std::unique_ptr<Licence> licence = std::make_unique<Licence>())
+      : ReactorTest(With(options, *licence)), licence_(std::move(licence)) {
     licence_->SetUntil(kNever);
   }
 
-  static ReactorOptions With(const Licence& licence) {
-    ReactorOptions options;
+  static ReactorOptions With(ReactorOptions options, const Licence& licence) {
     options.licence = &licence;
     return options;
   }
@@ -93,6 +93,46 @@ TEST_F(FrozenReactor, ClosesConnectionsAllTheSame) {
   Turn(2);
   EXPECT_EQ(link->handler.closed, CloseCause::kTakenOver);
   EXPECT_EQ(connections(), 0);
+}
+
+class LongFrozenReactor : public FrozenReactor {
+ protected:
+  static constexpr std::uint32_t kFreezeMsMax = 50;
+
+  LongFrozenReactor() : FrozenReactor({.freeze_ms_max = kFreezeMsMax}) {}
+
+  void TurnFor(std::uint64_t time_ms) {
+    const std::uint64_t end_ms = reactor_.now_ms() + time_ms;
+    ASSERT_TRUE(TurnUntil([&] { return reactor_.now_ms() > end_ms; }));
+  }
+};
+
+TEST_F(LongFrozenReactor, EndsTheOutputUnsentAndKeepsTheInputForTheNextLease_G6_G8) {
+  Link* link = Connect();
+  Turn(2);
+  licence_->SetUntil(0);
+  link->connection->Append(AsBytes("answer"));
+  ASSERT_EQ(link->far->Send("goodbye"), 7u);
+  EXPECT_EQ(ReceiveToEnd(*link), "");
+  ASSERT_TRUE(link->far->ended());
+  link->far.reset();
+  TurnFor(Connection::kReadToEndMsMax + 100);
+  EXPECT_EQ(link->handler.received, "");
+
+  licence_->SetUntil(kNever);
+  ASSERT_TRUE(TurnUntil([&] { return link->handler.closed.has_value(); }));
+  EXPECT_EQ(link->handler.received, "goodbye");
+  EXPECT_EQ(link->handler.closed, CloseCause::kNoLease);
+}
+
+TEST_F(LongFrozenReactor, KeepsItsConnectionsIfTheLeaseReturnsInTime) {
+  Link* link = Connect();
+  licence_->SetUntil(0);
+  Turn();
+  licence_->SetUntil(kNever);
+  TurnFor(2 * kFreezeMsMax);
+  link->connection->Append(AsBytes("answer"));
+  EXPECT_TRUE(TurnUntil([&] { return link->far->Receive() == "answer"; }));
 }
 
 }  // namespace

@@ -15,6 +15,7 @@ inline CloseCode CodeOf(CloseCause cause) noexcept {
     case CloseCause::kRequested:
       return CloseCode::kNormal;
     case CloseCause::kShutdown:
+    case CloseCause::kNoLease:
       return CloseCode::kGoingAway;
     case CloseCause::kUnitTooLarge:
       return CloseCode::kTooBig;

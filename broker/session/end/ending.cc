@@ -159,7 +159,9 @@ bool Ending::DelaysClose() {
 
 void Ending::OnClosed(CloseCause cause) {
   Sessions& sessions = client_.sessions;
-  if (!has_reason_) {
+  if (!has_reason_ && cause == CloseCause::kNoLease) {
+    SetReason(Reason::kServerUnavailable, "the node had no serving lease");
+  } else if (!has_reason_) {
     const std::string_view trouble = client_.connection.trouble();
     SetReason(Reason::kUnspecifiedError, trouble.empty() ? net::ToString(cause) : trouble);
     by_client_ = cause == CloseCause::kPeerClosed || cause == CloseCause::kPeerReset;
