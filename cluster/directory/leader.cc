@@ -11,6 +11,8 @@ constexpr std::ptrdiff_t kQuestionsMax = 8;
 constexpr std::uint64_t kRestartMs = 10'000;
 // A joining node has this long to get into the serving set. SUBACKs may wait for it meanwhile (G3).
 constexpr std::uint64_t kJoinGraceMs = 4000;
+// With such a gap between two ticks, the leader's process was paused.
+constexpr std::uint64_t kStallMs = 1000;
 
 }  // namespace
 
@@ -109,6 +111,9 @@ void Leader::CountApplied() {
 }
 
 void Leader::Tick(std::uint64_t now_ms) {
+  const std::uint64_t gap_ms = now_ms - last_tick_ms_.value_or(now_ms);
+  last_tick_ms_ = now_ms;
+  if (gap_ms >= kStallMs) grantor_.ExcuseStall(gap_ms, now_ms);
   DeclareDown(now_ms);
   if (!serving_set_) LetGo(now_ms);
   BringUp(now_ms);

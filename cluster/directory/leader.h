@@ -132,6 +132,7 @@ class Leader {
   Rebalancer rebalancer_{directory_};
   std::vector<Waiting> waiting_;  // by round; one a node
   std::uint64_t last_round_ = 0;
+  std::optional<std::uint64_t> last_tick_ms_;
   std::map<NodeId, Known> known_;
   raft::LogIndex applied_;  // here
   raft::LogIndex committed_;

@@ -86,6 +86,13 @@ bool LeaseGrantor::Granted(NodeId node, Incarnation incarnation, std::uint64_t n
   return true;
 }
 
+void LeaseGrantor::ExcuseStall(std::uint64_t stall_ms, std::uint64_t now_ms) {
+  for (auto& [node, grant] : grants_) {
+    if (grant.condemned != LeaseRefusal::kNone) continue;
+    grant.until_ms = std::min(grant.until_ms + stall_ms, now_ms + times_.lease_ms);
+  }
+}
+
 std::vector<std::pair<NodeId, Incarnation>> LeaseGrantor::TakeExpired(const Nodes& nodes,
                                                                       std::uint64_t now_ms) {
   std::vector<std::pair<NodeId, Incarnation>> expired;

@@ -84,6 +84,10 @@ class LeaseGrantor {
   // Confirmed: the answer may go out, if this says so. False: its end was proposed meanwhile.
   [[nodiscard]] bool Granted(NodeId node, Incarnation incarnation, std::uint64_t now_ms);
 
+  // The leader could renew no lease for `stall_ms`, so that time does not count against any node.
+  // Waiting longer for a lease to end is always safe.
+  void ExcuseStall(std::uint64_t stall_ms, std::uint64_t now_ms);
+
   // Whose lease has certainly run out: to be proposed as down. Each is named once; from then on it
   // gets no renewal.
   [[nodiscard]] std::vector<std::pair<NodeId, Incarnation>> TakeExpired(const Nodes& nodes,

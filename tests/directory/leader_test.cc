@@ -163,6 +163,18 @@ TEST_F(DirectoryLeader, ANewLeaderDeclaresNobodyDownEarly) {
   EXPECT_EQ(LifeOf(3), Life::kDown);
 }
 
+TEST_F(DirectoryLeader, ItsOwnPauseCountsAgainstNoNode) {
+  Run(1000, all);
+  now_ms += 8000;
+  Run(300, {});
+  Run(1500, {NodeId(1), NodeId(2)});
+  EXPECT_EQ(LifeOf(3), Life::kUp);
+  Run(400, {NodeId(1), NodeId(2)});
+  EXPECT_EQ(LifeOf(1), Life::kUp);
+  EXPECT_EQ(LifeOf(2), Life::kUp);
+  EXPECT_EQ(LifeOf(3), Life::kDown);
+}
+
 TEST_F(DirectoryLeader, AProposalThatCouldNotBeMadeIsMadeLater) {
   Run(1000, all);
   refusing = true;
