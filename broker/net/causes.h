@@ -18,7 +18,7 @@ enum class CloseCause : std::uint8_t {
   kTimeout,       // Connect timeout, keep alive, no progress.
   kTakenOver,     // Another connection took the client's place.
   kRequested,     // The peer said goodbye, or an operator asked.
-  kNoLease,       // The reactor was frozen for too long.
+  kNoLease,       // The node had no lease for too long, or was declared down.
 };
 inline constexpr std::size_t kCloseCauses = 11;
 [[nodiscard]] std::string_view ToString(CloseCause cause) noexcept;

@@ -38,6 +38,12 @@ Connection::Connection(Reactor& reactor, ConnectionHandle handle, std::unique_pt
       peer_(peer) {}
 
 Connection::~Connection() {
+  // mosquitto_sub and other clients of OpenSSL 3 take an end without close_notify as fatal.
+  const bool is_our_end = cause_ != CloseCause::kPeerClosed && cause_ != CloseCause::kPeerReset &&
+                          cause_ != CloseCause::kIoError;
+  if (is_our_end && (state_ & (kFinSent | kOutputBroken)) == 0 && pipe_->has_goodbye()) {
+    pipe_->ShutdownWrite(cause_);
+  }
   SetPartial(nullptr);
   output_.Clear();
   AccountOutput();
@@ -262,7 +268,7 @@ void Connection::ResumeReading(PauseCause cause) {
 void Connection::CloseAfterFlush(CloseCause cause, std::uint32_t linger_ms) {
   if (closing()) return;
   WantFlush();  // The end of the turn sends the FIN.
-  cause_ = cause;
+  if (cause_ != CloseCause::kNoLease) cause_ = cause;
   if ((state_ & kOutputBroken) != 0) return Fail(cause);
   state_ |= kFinishing;
   finish_ = std::make_unique<Finish>(*this, linger_ms);

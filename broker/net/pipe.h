@@ -75,8 +75,8 @@ class Pipe {
   // full: wait for writability. An empty list lets a layer send what it has of its own.
   virtual IoResult Write(std::span<const iovec> entries) = 0;
   // Tells the peer that no more bytes come, and a layer may tell it why (FIN, after the layer's own
-  // goodbye). Called once all has been written; what of the goodbye does not go out at once shows
-  // in wants_write() and goes with Write() later. Reading goes on.
+  // goodbye). Called once all has been written or given up; what of the goodbye does not go out at
+  // once shows in wants_write() and goes with Write() later. Reading goes on.
   virtual void ShutdownWrite(CloseCause cause) = 0;
   // The peer answers that, and may take it amiss when nobody waits for its answer. False: closing
   // the socket says the same.

@@ -92,7 +92,7 @@ void Sessions::Destroy(Client& client) {
 void Sessions::DropAll(std::string_view why) {
   // By index, because a bridge that is told of its end may connect again.
   for (std::size_t slot = 0; slot < clients_.size(); ++slot) {
-    if (clients_[slot] != nullptr) clients_[slot]->ending().Drop(why);
+    if (clients_[slot] != nullptr) clients_[slot]->ending().Drop(why, net::CloseCause::kNoLease);
   }
 }
 

@@ -230,6 +230,14 @@ class RealClients(TlsTest):
             out = client.communicate(timeout=60 * SLOWNESS)[0].decode("utf-8", "replace")
         self.assertIn("no renegotiation", out)
 
+    def test_a_connection_that_the_broker_aborts_ends_with_close_notify(self):
+        self.serve(self.server_keys(), args=("--set", "mqtt.connect_timeout=2s"))
+        context = self.context()
+        context.options &= ~ssl.OP_IGNORE_UNEXPECTED_EOF
+        plain = socket.create_connection(("127.0.0.1", self.ports[0]), timeout=30 * SLOWNESS)
+        with context.wrap_socket(plain, server_hostname="localhost", suppress_ragged_eofs=False) as sock:
+            self.assertEqual(sock.recv(1), b"")  # Without the alert this raises SSLError.
+
     def test_a_client_without_tls_meets_an_end_and_not_a_reset(self):
         broker = self.serve(self.server_keys())
         with socket.create_connection(("127.0.0.1", self.ports[0]), timeout=30 * SLOWNESS) as sock:

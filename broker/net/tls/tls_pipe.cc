@@ -509,7 +509,9 @@ void TlsPipe::CountBatch(std::size_t bytes) {
 }
 
 void TlsPipe::ShutdownWrite(net::CloseCause cause) {
-  if (state_ == State::kOpen) {
+  // An alert behind a gap in the records could not be decrypted.
+  if (state_ == State::kOpen &&
+      (extra_ == nullptr || SendRecords(extra_->unsent).status == IoStatus::kOk)) {
     ClearErrorQueue();
     // One close_notify; a socket that is full at this point takes none, which costs nothing but the
     // peer's certainty that nothing is missing.

@@ -113,11 +113,11 @@ void Ending::SendAway(Reason reason, std::string_view why) {
   client_.connection.HalfClose(CloseCause::kShutdown, kReadAfterSendAwayMs);
 }
 
-void Ending::Drop(std::string_view why) {
+void Ending::Drop(std::string_view why, CloseCause cause) {
   client_.inbound.GiveUp(Unrouted::kDrop);
   if (client_.phase != Phase::kClosed) SetReason(Reason::kServerUnavailable, why);
   client_.phase = Phase::kClosed;
-  client_.connection.Abort(CloseCause::kRequested);
+  client_.connection.Abort(cause);
   // Now, or this turn might still flush the bridge's output to the remote broker.
   if (BridgeObserver* bridge = client_.sessions.events().FindBridgeObserver(client_.handle())) {
     bridge->OnClientClosed(why);

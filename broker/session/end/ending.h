@@ -41,7 +41,7 @@ class Ending {
   // has a will, it is read until it closes, for at most a second (G6).
   void SendAway(mqtt::Reason reason, std::string_view why);
   // Ends the connection without another byte.
-  void Drop(std::string_view why);
+  void Drop(std::string_view why, net::CloseCause cause = net::CloseCause::kRequested);
   // Ends the session that a refused claim has created, without the will.
   void UndoClaim();
 
