@@ -42,7 +42,7 @@ Connection::~Connection() {
   const bool is_our_end = cause_ != CloseCause::kPeerClosed && cause_ != CloseCause::kPeerReset &&
                           cause_ != CloseCause::kIoError;
   if (is_our_end && (state_ & (kFinSent | kOutputBroken)) == 0 && pipe_->has_goodbye()) {
-    pipe_->ShutdownWrite(cause_);
+    pipe_->AbortWrite(cause_);
   }
   SetPartial(nullptr);
   output_.Clear();
@@ -268,7 +268,7 @@ void Connection::ResumeReading(PauseCause cause) {
 void Connection::CloseAfterFlush(CloseCause cause, std::uint32_t linger_ms) {
   if (closing()) return;
   WantFlush();  // The end of the turn sends the FIN.
-  if (cause_ != CloseCause::kNoLease) cause_ = cause;
+  cause_ = cause;
   if ((state_ & kOutputBroken) != 0) return Fail(cause);
   state_ |= kFinishing;
   finish_ = std::make_unique<Finish>(*this, linger_ms);
@@ -297,14 +297,15 @@ void Connection::Stop(std::uint32_t linger_ms) {
   CloseAfterFlush(CloseCause::kShutdown, linger_ms);
 }
 
-// Ends the output without sending any of it (G8). The input stays in the socket, so a DISCONNECT
-// still counts if the lease returns (G6). To the cluster this is a client that has left by itself.
+// Drops the output that the pipe has not taken under a lease (G8). The input stays in the socket,
+// so a DISCONNECT still counts if the lease returns (G6). To the cluster this is a client that has
+// left by itself.
 void Connection::Dismiss() {
   if (closing() || (state_ & (kFinSent | kOutputBroken)) != 0) return;
   HalfClose(CloseCause::kNoLease, kReadToEndMsMax);
   BreakOutput();
   state_ |= kFinSent;
-  pipe_->ShutdownWrite(cause_);
+  pipe_->AbortWrite(cause_);
 }
 
 void Connection::CloseNow(CloseCause cause) {

@@ -75,9 +75,12 @@ class Pipe {
   // full: wait for writability. An empty list lets a layer send what it has of its own.
   virtual IoResult Write(std::span<const iovec> entries) = 0;
   // Tells the peer that no more bytes come, and a layer may tell it why (FIN, after the layer's own
-  // goodbye). Called once all has been written or given up; what of the goodbye does not go out at
-  // once shows in wants_write() and goes with Write() later. Reading goes on.
+  // goodbye). Called once all has been written; what of the goodbye does not go out at once shows
+  // in wants_write() and goes with Write() later. Reading goes on.
   virtual void ShutdownWrite(CloseCause cause) = 0;
+  // The same for a caller that has given up its output and writes no more. A layer leaves out a
+  // goodbye that the peer would have to answer, because the socket may be closed by then.
+  virtual void AbortWrite(CloseCause cause) { ShutdownWrite(cause); }
   // The peer answers that, and may take it amiss when nobody waits for its answer. False: closing
   // the socket says the same.
   [[nodiscard]] virtual bool has_goodbye() const { return true; }

@@ -33,6 +33,7 @@ class ClientPipe final : public Pipe, private ControlSink {
   IoResult Read(std::span<std::uint8_t> into) override;
   IoResult Write(std::span<const iovec> entries) override;
   void ShutdownWrite(CloseCause cause) override;
+  void AbortWrite(CloseCause cause) override { below_->AbortWrite(cause); }
   [[nodiscard]] bool wants_write() const override {
     return !output_.empty() || control_.has_value() || below_->wants_write();
   }

@@ -312,7 +312,6 @@ void WebSocketPipe::Sent(std::size_t bytes, std::size_t& payload_sent) {
 void WebSocketPipe::ShutdownWrite(CloseCause cause) {
   cause_ = cause;
   if (opening_ != nullptr && !opening_->accepted) return below_->ShutdownWrite(cause);
-  if (frame_left_ != 0) return below_->ShutdownWrite(cause);  // The caller has given the frame up.
   shutdown_due_ = true;
   const bool refused = decoder_.trouble_code() != CloseCode::kNone;
   SendClose(refused ? decoder_.trouble_code() : CodeOf(cause));

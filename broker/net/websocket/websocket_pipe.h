@@ -56,6 +56,7 @@ class WebSocketPipe final : public Pipe, private ControlSink {
   IoResult Read(std::span<std::uint8_t> into) override;
   IoResult Write(std::span<const iovec> entries) override;
   void ShutdownWrite(CloseCause cause) override;
+  void AbortWrite(CloseCause cause) override { below_->AbortWrite(cause); }
   [[nodiscard]] bool wants_write() const override {
     return sending_ != nullptr || next_ != nullptr || below_->wants_write();
   }

@@ -40,7 +40,7 @@ class Ending {
   // For a client that has done nothing wrong, and whose own DISCONNECT may be in transit. If it
   // has a will, it is read until it closes, for at most a second (G6).
   void SendAway(mqtt::Reason reason, std::string_view why);
-  // Ends the connection without another byte.
+  // Ends the connection without another packet.
   void Drop(std::string_view why, net::CloseCause cause = net::CloseCause::kRequested);
   // Ends the session that a refused claim has created, without the will.
   void UndoClaim();

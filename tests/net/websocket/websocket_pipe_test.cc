@@ -318,6 +318,14 @@ TEST_F(WebSocket, ACloseThatDoesNotFitGoesLater) {
   EXPECT_TRUE(script_.shutdown.has_value());
 }
 
+// Paho for Python dies if it answers a Close frame on a connection that has been reset.
+TEST_F(WebSocket, AnAbortSendsNoCloseFrame) {
+  OpenStream();
+  pipe_.AbortWrite(CloseCause::kNoLease);
+  EXPECT_EQ(script_.written, "");
+  EXPECT_EQ(script_.shutdown, CloseCause::kNoLease);
+}
+
 TEST_F(WebSocket, ABrokenRuleIsRefusedWithItsCodeAfterWhatWasRight) {
   OpenStream();
   script_.to_read = BinaryFrame("right") + ClientFrame(kFinal | kText, "wrong") + BinaryFrame("x");
