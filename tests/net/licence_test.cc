@@ -99,7 +99,13 @@ class LongFrozenReactor : public FrozenReactor {
  protected:
   static constexpr std::uint32_t kFreezeMsMax = 50;
 
-  LongFrozenReactor() : FrozenReactor({.freeze_ms_max = kFreezeMsMax}) {}
+  LongFrozenReactor() : FrozenReactor(MakeOptions()) {}
+
+  static ReactorOptions MakeOptions() {
+    ReactorOptions options;
+    options.freeze_ms_max = kFreezeMsMax;
+    return options;
+  }
 
   void TurnFor(std::uint64_t time_ms) {
     const std::uint64_t end_ms = reactor_.now_ms() + time_ms;
