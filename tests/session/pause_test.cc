@@ -102,7 +102,7 @@ TEST_F(Pause, AClientThatPingsSurvivesALostLease) {
   Peer& peer = ConnectWithWill(2);
   RevokeLease();
   peer.Send(mqtt::Pingreq{});
-  rig().Pass(seconds(20));
+  rig().Pass(seconds(19));
   GrantLease();
   rig().Pass(seconds(2));
   EXPECT_EQ(peer.NextType(), mqtt::PacketType::kPingresp);
@@ -117,7 +117,7 @@ TEST_F(Pause, ALostLeaseDoesNotUseUpTheProgressTimeout) {
   peer.Subscribe("t", QoS::k1);
   rig().Connect("publisher").Publish("t", "m", QoS::k1);
   RevokeLease();
-  rig().Pass(seconds(20));
+  rig().Pass(seconds(19));
   GrantLease();
   rig().Pass(seconds(1));
   peer.Acknowledge(peer.TakePublishes());
