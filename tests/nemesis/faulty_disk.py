@@ -10,7 +10,7 @@ class FaultyDisk:
     def __init__(self, library, forgets):
         self.library, self.forgets = library, forgets
         self.failing = self.full = False
-        self.was_full = False  # at some time since the process was started
+        self.was_failing = self.was_full = False  # at some time since the process was started
         self.lost = self.torn = 0  # writes, so far
         self._data = self._undo = self._fail = self._full = self._slow = None
 
@@ -25,13 +25,14 @@ class FaultyDisk:
 
     def before_start(self, random):
         """The machine has been without power since the process ended."""
-        self.was_full = self.full
+        self.was_failing, self.was_full = self.failing, self.full
         if self.forgets:
             lost, torn = lose_power(self._data, self._undo, random)
             self.lost, self.torn = self.lost + lost, self.torn + torn
 
     def fail(self, on):
         self.failing = on
+        self.was_failing |= on
         _switch(self._fail, on)
 
     def slow(self, seconds):

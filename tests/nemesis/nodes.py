@@ -155,11 +155,12 @@ class Node:
 
     def _disk_ended_it(self, code):
         """A sync that fails ends the process with 1; one that fails at the start, or a disk that is full then,
-        with 3. There may be room again by the time that this is seen."""
+        with 3. The disk may work again by the time that this is seen."""
         if not self.disk:
             return False
         no_room = self.disk.full or (self.disk.was_full and "No space left on device" in self.process.log_tail(1))
-        return (self.disk.failing and code in (1, 3)) or (no_room and code == 3)
+        no_sync = self.disk.failing or (self.disk.was_failing and "Input/output error" in self.process.log_tail(5))
+        return (no_sync and code in (1, 3)) or (no_room and code == 3)
 
     def _others_had_it_leave(self, code):
         """It was killed, or stood still, before its disk knew that nobody lacks it, and the others did not wait.

@@ -35,6 +35,14 @@ class Ends(unittest.TestCase):
     def test_for_want_of_room(self):
         self.assertEqual(self.told_of_a_start_on_a_full_disk(), "kill")
 
+    def test_for_a_failed_sync_on_a_disk_that_works_again(self):
+        self.node.disk.fail(True)
+        self.node.act(self.world.now())
+        self.assertIn(self.node.process.process.wait(60), (1, 3))
+        self.node.disk.fail(False)
+        self.node.act(self.world.now())
+        self.assertEqual(self.world.history[-1].kind, "kill")
+
     def test_for_another_reason(self):
         pathlib.Path(self.node.process.data_dir).write_text("no folder")
         self.assertEqual(self.told_of_a_start_on_a_full_disk(), "ended")
