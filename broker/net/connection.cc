@@ -147,7 +147,7 @@ bool Connection::Written(const IoResult& result, std::size_t offered) {
       return false;
     case IoStatus::kClosed:
     case IoStatus::kReset:
-      BreakOutput();
+      BreakOutput(CloseCause::kPeerReset);
       return false;
     case IoStatus::kError:
     case IoStatus::kRefused:
@@ -159,9 +159,9 @@ bool Connection::Written(const IoResult& result, std::size_t offered) {
 
 // A peer that closes with answers unread resets the connection. What it sent before that is still
 // in the socket, and is read as if it had closed in good order.
-void Connection::BreakOutput() {
-  if (closing()) return Fail(CloseCause::kPeerReset);
-  HalfClose(CloseCause::kPeerReset, kReadToEndMsMax);
+void Connection::BreakOutput(CloseCause cause) {
+  if (closing()) return Fail(cause);
+  HalfClose(cause, kReadToEndMsMax);
   state_ |= kOutputBroken | kHangUp | kReadable;
   output_.Clear();
   AccountOutput();
@@ -302,8 +302,7 @@ void Connection::Stop(std::uint32_t linger_ms) {
 // left by itself.
 void Connection::Dismiss() {
   if (closing() || (state_ & (kFinSent | kOutputBroken)) != 0) return;
-  HalfClose(CloseCause::kNoLease, kReadToEndMsMax);
-  BreakOutput();
+  BreakOutput(CloseCause::kNoLease);
   state_ |= kFinSent;
   pipe_->AbortWrite(cause_);
 }

@@ -232,7 +232,7 @@ class Connection {
   void WatchWritability();
   void AfterWrite();
   void AccountOutput();
-  void BreakOutput();
+  void BreakOutput(CloseCause cause);
 
   bool Succeeded(const IoResult& result);
   bool GathersUnit() const noexcept;

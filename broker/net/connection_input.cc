@@ -39,7 +39,7 @@ void Connection::OnEvent(std::uint32_t events) {
   // Nobody reads a paused connection, so its breaking must be seen here.
   // Behind a FIN of ours EPOLLHUP only says that the peer's has come, perhaps with input before it.
   const bool broken = (events & EPOLLERR) != 0 || ((events & EPOLLHUP) != 0 && !half_closed());
-  if (broken && reading_paused() && !closing()) BreakOutput();
+  if (broken && reading_paused() && !closing()) BreakOutput(CloseCause::kPeerReset);
   WantRead();
 }
 

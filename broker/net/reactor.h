@@ -40,7 +40,7 @@ struct ReactorOptions {
   std::size_t retained_chunk_bytes = ChunkPool::kDefaultRetainedBytes;
   std::uint32_t stop_linger_ms = 2000;
   const Licence* licence = nullptr;  // null: it may always serve
-  // Well above the time in which a cluster with a quorum serves again (G14).
+  // Twice the time in which a cluster serves again after it has lost a node or a link (G14).
   std::uint32_t freeze_ms_max = 20'000;
 };
 
