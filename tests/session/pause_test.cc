@@ -31,9 +31,17 @@ class Pause : public testing::Test {
     connect.keep_alive_s = keep_alive_s;
     connect.will.emplace();
     connect.will->topic = "will";
+    connect.will->payload = AsBytes("gone");
+    connect.will->retain = true;
     return rig_.Connect(connect);
   }
   std::size_t CountWills() { return watcher_->TakePublishes().size(); }
+  // For tests in which the watcher is disconnected too.
+  std::size_t CountRetainedWills() {
+    Peer& late = rig_.Connect("late watcher");
+    late.Subscribe("will", QoS::k0);
+    return late.TakePublishes().size();
+  }
   void GrantLease() { lease_.SetUntil(UINT64_MAX); }
   void RevokeLease() { lease_.SetUntil(0); }
   Rig& rig() { return rig_; }
@@ -123,6 +131,29 @@ TEST_F(Pause, ALostLeaseDoesNotUseUpTheProgressTimeout) {
   peer.Acknowledge(peer.TakePublishes());
   rig().Pass(seconds(10));
   EXPECT_FALSE(peer.closed());
+}
+
+TEST_F(Pause, AClientThatIsDisconnectedForALostLeaseHasItsWillPublished_G6) {
+  Peer& peer = ConnectWithWill(0);
+  RevokeLease();
+  rig().Pass(seconds(21));
+  ASSERT_TRUE(peer.closed());
+  peer.Close();
+  GrantLease();
+  rig().Pass(seconds(6));
+  EXPECT_EQ(CountRetainedWills(), 1U);
+}
+
+TEST_F(Pause, ADisconnectThatWaitedForTheLeaseCancelsTheWill_G6) {
+  Peer& peer = ConnectWithWill(0);
+  RevokeLease();
+  peer.Send(mqtt::Disconnect{});
+  rig().Pass(seconds(40));
+  ASSERT_TRUE(peer.closed());
+  peer.Close();
+  GrantLease();
+  rig().Pass(seconds(6));
+  EXPECT_EQ(CountRetainedWills(), 0U);
 }
 
 // Otherwise clients that retry would pile up unread on a node that has lost its quorum.

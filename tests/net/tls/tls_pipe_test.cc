@@ -217,6 +217,20 @@ TEST_P(TlsPipeTest, GoodbyesOfBothSidesAreEndsInOrder) {
   EXPECT_EQ(pair.last_read.status, IoStatus::kClosed);
 }
 
+TEST_P(TlsPipeTest, AnAbortSendsTheHeldRecordsBeforeItsCloseNotify) {
+  TlsPair pair(options_, {.version = GetParam()});
+  pair.Shake();
+  std::string text(3'000'000, 'x');
+  const iovec entry{text.data(), text.size()};
+  const std::size_t reported = pair.pipe->Write({&entry, 1}).bytes;
+  ASSERT_LT(reported, text.size()) << "the socket must be full";
+  pair.Deliver();
+  pair.pipe->AbortWrite(net::CloseCause::kNoLease);
+  pair.Deliver();
+  EXPECT_GT(pair.client.Receive().size(), reported);
+  EXPECT_TRUE(pair.client.closed_in_order());
+}
+
 TEST_P(TlsPipeTest, AnEndWithoutGoodbyeIsAnEnd) {
   TlsPair pair(options_, {.version = GetParam()});
   pair.Shake();

@@ -117,6 +117,13 @@ TEST_F(ClientPipeTest, KeepsFramesThatFollowTheResponse) {
   EXPECT_EQ(server_.pongs, std::vector<std::string>{"p"});
 }
 
+TEST_F(ClientPipeTest, AnAbortSendsNoCloseFrame) {
+  Upgrade();
+  pipe_.AbortWrite(CloseCause::kNoLease);
+  EXPECT_EQ(script_.written, "");
+  EXPECT_EQ(script_.shutdown, CloseCause::kNoLease);
+}
+
 TEST_F(ClientPipeTest, WslayDecodesPartialWritesWithPongsBetween) {
   Upgrade();
   std::minstd_rand random(7);
