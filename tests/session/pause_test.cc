@@ -25,7 +25,7 @@ class Pause : public testing::Test {
   // The rig closes its connections at the end, which takes a reactor that reads.
   void TearDown() override { GrantLease(); }
 
-  Peer& ConnectWithWill(std::uint16_t keep_alive_s) {
+  static mqtt::Connect MakeConnectWithWill(std::uint16_t keep_alive_s) {
     mqtt::Connect connect;
     connect.client_id = "w";
     connect.keep_alive_s = keep_alive_s;
@@ -33,7 +33,10 @@ class Pause : public testing::Test {
     connect.will->topic = "will";
     connect.will->payload = AsBytes("gone");
     connect.will->retain = true;
-    return rig_.Connect(connect);
+    return connect;
+  }
+  Peer& ConnectWithWill(std::uint16_t keep_alive_s) {
+    return rig_.Connect(MakeConnectWithWill(keep_alive_s));
   }
   std::size_t CountWills() { return watcher_->TakePublishes().size(); }
   // For tests in which the watcher is disconnected too.
@@ -45,6 +48,7 @@ class Pause : public testing::Test {
   void GrantLease() { lease_.SetUntil(UINT64_MAX); }
   void RevokeLease() { lease_.SetUntil(0); }
   Rig& rig() { return rig_; }
+  Peer& watcher() { return *watcher_; }
 
  private:
   static config::Mqtt MakeSettings() {
@@ -154,6 +158,34 @@ TEST_F(Pause, ADisconnectThatWaitedForTheLeaseCancelsTheWill_G6) {
   GrantLease();
   rig().Pass(seconds(6));
   EXPECT_EQ(CountRetainedWills(), 0U);
+}
+
+TEST_F(Pause, AConnectThatWasAbandonedWithoutALeaseTakesNothingOverAndHasNoWill) {
+  Peer& live = ConnectWithWill(0);
+  RevokeLease();
+  rig().Pass(seconds(1));
+  Peer& abandoned = rig().Open();
+  abandoned.Send(MakeConnectWithWill(0));
+  abandoned.Close();
+  GrantLease();
+  rig().Pass(seconds(1));
+  EXPECT_FALSE(live.closed());
+  EXPECT_EQ(CountWills(), 0U);
+}
+
+TEST_F(Pause, AScriptThatPublishedAndLeftWithoutALeaseIsStillRead) {
+  RevokeLease();
+  rig().Pass(seconds(1));
+  Peer& script = rig().Open();
+  script.Send(MakeConnectWithWill(0));
+  script.Publish("will", "not a will", QoS::k0, true);
+  script.Send(mqtt::Disconnect{});
+  script.Close();
+  GrantLease();
+  rig().Pass(seconds(1));
+  const auto received = watcher().TakePublishes();
+  ASSERT_EQ(received.size(), 1U);
+  EXPECT_EQ(received[0].payload, "not a will");
 }
 
 // Otherwise clients that retry would pile up unread on a node that has lost its quorum.

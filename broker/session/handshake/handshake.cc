@@ -26,7 +26,10 @@ Handshake* FindAuthenticating(Sessions& sessions, net::ConnectionHandle handle) 
 
 }  // namespace
 
-void Handshake::OnConnect(const mqtt::Frame& frame) {
+Handshake::Handshake(Client& client)
+    : client_(client), waited_for_lease_(client.sessions.reactor().input_suspended()) {}
+
+void Handshake::OnConnect(const mqtt::Frame& frame, bool is_last_input) {
   Sessions& sessions = client_.sessions;
   Terms& terms = client_.terms;
   const auto connect = mqtt::DecodeConnect(frame);
@@ -45,6 +48,11 @@ void Handshake::OnConnect(const mqtt::Frame& frame) {
   terms.request_problem_information = connect->properties.request_problem_information;
   client_.id = SharedText(connect->client_id);
   user_name_ = connect->user_name.value_or(std::string_view());
+  // Its claim would publish the will, and could take over the client's next connection.
+  if (waited_for_lease_ && is_last_input && client_.connection.peer_hung_up()) {
+    return Refuse(Reason::kServerUnavailable,
+                  "the client left while the node had no serving lease");
+  }
   if (const auto refusal = Negotiate(*connect, sessions.settings(), client_.max_qos(),
                                      sessions.gate().accounts(), terms)) {
     return Refuse(refusal->reason, refusal->why, "protocol");

@@ -24,9 +24,10 @@ namespace tern::session {
 
 class Handshake {
  public:
-  explicit Handshake(Client& client) : client_(client) {}
+  explicit Handshake(Client& client);
 
-  void OnConnect(const mqtt::Frame& frame);
+  // `is_last_input`: nothing has been read behind the frame.
+  void OnConnect(const mqtt::Frame& frame, bool is_last_input);
   // Instead of CONNECT, for a bridge that this node runs.
   void LogInBridge(const BridgeLogin& login);
   // `data` is the last of an authentication exchange, for CONNACK.
@@ -55,6 +56,7 @@ class Handshake {
   PendingWill will_{client_};
   std::string user_name_;
   std::string exchange_data_;
+  const bool waited_for_lease_;
   bool must_resume_ = false;  // Memory is full, so a new session is rejected.
 };
 
