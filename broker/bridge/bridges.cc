@@ -26,7 +26,8 @@ void Bridges::Apply(std::span<const config::Bridge> definitions) {
   std::map<std::string, Entry> removed = std::exchange(entries_, {});
   for (const config::Bridge& definition : definitions) {
     const auto old = removed.extract(definition.name);
-    auto monitor = old.empty() ? std::make_shared<Monitor>(definition.name) : old.mapped().monitor;
+    auto monitor = old.empty() ? std::make_shared<Monitor>(definition.name, environment_.lease)
+                               : old.mapped().monitor;
     entries_.emplace(definition.name, Entry{definition, monitor});
     if (!old.empty() && old.mapped().definition == definition) continue;
     if (!old.empty()) log::Info("bridge changed and restarts", {{"bridge", definition.name}});

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/net/licence.h"
 #include "broker/net/pipe.h"
 
 namespace tern::net {
@@ -29,6 +30,7 @@ struct Environment {
   // Any thread. Why this node may not run bridges now, as a static sentence; empty if it may.
   std::function<std::string_view()> why_blocked = [] { return std::string_view(); };
   std::function<PipePair()> make_pipe_pair = &MakeSocketPair;
+  const net::Licence* lease = nullptr;  // null on a node that needs none
 };
 
 }  // namespace tern::bridge

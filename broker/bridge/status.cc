@@ -34,4 +34,16 @@ std::string_view ToString(Drop drop) noexcept {
   return "unknown";
 }
 
+// Without a lease the bridge reads nothing, so it does not learn that it has lost its connection or
+// that another node runs it.
+Status Monitor::status() const {
+  const std::scoped_lock lock(mutex_);
+  Status status = status_;
+  if (status.phase >= Phase::kDisconnected && lease_ != nullptr && !lease_->Good()) {
+    status.phase = Phase::kBlocked;
+    status.last_error = "this node has no serving lease";
+  }
+  return status;
+}
+
 }  // namespace tern::bridge

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/net/licence.h"
 #include "storage/base/counter.h"
 
 namespace tern::bridge {
@@ -54,13 +55,11 @@ struct Status {
 // Shared by a bridge and its readers. It outlives a reload, so the counters keep rising.
 class Monitor {
  public:
-  explicit Monitor(std::string name) : name_(std::move(name)) {}
+  // `lease`: null on a node that needs none.
+  Monitor(std::string name, const net::Licence* lease) : name_(std::move(name)), lease_(lease) {}
 
   [[nodiscard]] const std::string& name() const noexcept { return name_; }
-  [[nodiscard]] Status status() const {
-    const std::scoped_lock lock(mutex_);
-    return status_;
-  }
+  [[nodiscard]] Status status() const;
   void SetStatus(Status status) {
     const std::scoped_lock lock(mutex_);
     status_ = std::move(status);
@@ -76,6 +75,7 @@ class Monitor {
 
  private:
   const std::string name_;
+  const net::Licence* const lease_;
   mutable std::mutex mutex_;
   Status status_;
 };

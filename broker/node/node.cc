@@ -192,7 +192,8 @@ Node::Node(const config::Settings& settings, std::shared_ptr<const auth::AccessS
   dialer_ = net::MakeDialer();
   bridges_ = std::make_unique<bridge::Bridges>(
       all, bridge::Environment{*dialer_, home::ToText(storage.data().identity().cluster),
-                               RandomSeed(), [this] { return WhyBridgesAreBlocked(); }});
+                               RandomSeed(), [this] { return WhyBridgesAreBlocked(); },
+                               &bridge::MakeSocketPair, peers_->lease()});
   calls_ = std::make_unique<admin::NodeCalls>(
       storage_.membership() ? storage_.membership()->self.name : settings.node.name,
       admin::StoreClient::Environment{store_, sessions_, epochs_, index_, settings.mqtt,

@@ -73,6 +73,20 @@ class TakeoverTest(BridgeCase):
         for broker in (successor, self.remote):
             self.assertEqual(self.connect(broker, STATE_TOPIC).read().payload, b"1")
 
+    def test_a_runner_without_a_lease_does_not_report_the_bridge_as_connected(self):
+        def is_connected():
+            return self.runner.metric("ternmq_bridge_connected", bridge=NAME) == 1
+
+        wait_for(is_connected, "the metric to show the connection", DEADLINE_S)
+        for node in self.others:
+            node.pause()
+        wait_for(lambda: self.runner.get("/readyz")[0] != 200, "the lease to expire", DEADLINE_S)
+        self.assertFalse(is_connected())
+        for node in self.others:
+            node.process.send_signal(signal.SIGCONT)
+        self.runner.await_ready()
+        self.assert_carries_both_ways(self.runner, self.remote)
+
     def test_a_drained_runner_hands_over(self):
         path = f"/api/v1/cluster/members/{self.runner.settings['node.name']}/drain"
         self.check_takeover("drain", lambda: self.assertEqual(self.others[0].post(path)[0], 200))
