@@ -1,6 +1,7 @@
 """What clients see when the other nodes cannot reach a node, whether it is dead or only behind a firewall."""
 
 import contextlib
+import json
 import unittest
 
 from slow_disk_test import DEADLINE_S  # sets the module path
@@ -14,7 +15,7 @@ from support.cluster import Cluster
 class RejectingFirewall(unittest.TestCase):
     def test_the_isolated_node_acknowledges_nothing_and_lets_its_clients_go_G3_G8(self):
         nodes = NamespacedNodes(self)
-        subscriber, idle = nodes.connect(1), nodes.connect(0, keepalive=0)
+        subscriber, idle = nodes.connect(1), nodes.connect(0, client_id="idle", keepalive=0)
         subscriber.subscribe("t", qos=1)
         publisher = nodes.connect(0)
         publisher.publish_acked("t", b"before")
@@ -23,6 +24,12 @@ class RejectingFirewall(unittest.TestCase):
         def count_bytes():
             return nodes.run_on(0, lambda node: node.metric("ternmq_bytes_received_total"))
 
+        def is_listed():
+            status, text = nodes.run_on(0, lambda node: node.get("/api/v1/clients", timeout_s=DEADLINE_S))
+            self.assertEqual(status, 200, text)
+            return "idle" in [client["client_id"] for client in json.loads(text).get("clients", [])]
+
+        self.assertTrue(is_listed())
         bytes_before = count_bytes()
         for other in (1, 2):
             nodes.links.reset_link(0, other)
@@ -34,6 +41,7 @@ class RejectingFirewall(unittest.TestCase):
         with contextlib.suppress(Closed):
             publisher.expect_nothing(0.4)
         self.assertIsNone(idle.expect_closed(deadline_s=40))
+        self.assertFalse(is_listed())
         if count_bytes() == bytes_before:
             self.skipTest("the machine was so slow that the lease expired before the publish")
 

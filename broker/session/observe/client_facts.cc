@@ -8,7 +8,7 @@
 namespace tern::session {
 
 std::optional<ClientView> GetView(const Client& client) {
-  if (client.phase != Phase::kConnected || client.connection.closing()) return std::nullopt;
+  if (client.phase != Phase::kConnected || client.connection.output_ended()) return std::nullopt;
   const Outbound& outbound = client.outbound;
   const std::size_t queued = outbound.queue() == nullptr ? 0 : outbound.queue()->size();
   return ClientView{client.id,
