@@ -223,8 +223,8 @@ class OutgoingCall : public GrpcCall<grpc::GenericClientAsyncReaderWriter> {
     stream_->Finish(&status_, &done);
   }
   std::string Error() const override {
-    const bool ended = status_.ok() || status_.error_code() == grpc::CANCELLED;
-    if (ended) return "the peer closed the stream";
+    if (status_.ok()) return "the peer closed the stream";
+    if (status_.error_code() == grpc::CANCELLED) return "the stream timed out or was closed";
     std::string why = status_.error_message();
     if (why.find("certificate verify failed") != std::string::npos) {
       why +=

@@ -47,8 +47,8 @@ constexpr std::array<LoopDropText, 4> kLoopDropTexts = {{
      "messages refused: the retained store is full, or they have too many user properties; see "
      "mqtt.retain_max_messages, mqtt.retain_max_bytes and mqtt.max_user_properties"},
     {DropReason::kLeaderChanged,
-     "unacknowledged messages dropped at a leader change; publishers should use QoS 1 or 2, and "
-     "wait for the acknowledgement"},
+     "unacknowledged messages dropped at a leader change; a publisher that uses QoS 1 or 2 and "
+     "waits for the acknowledgement loses none"},
     {DropReason::kUnprocessed,
      "unacknowledged messages dropped: their connection ended while the store did not answer; "
      "check the cluster's quorum and disks"},
