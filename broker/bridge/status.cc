@@ -39,9 +39,9 @@ std::string_view ToString(Drop drop) noexcept {
 Status Monitor::status() const {
   const std::scoped_lock lock(mutex_);
   Status status = status_;
-  if (status.phase >= Phase::kDisconnected && lease_ != nullptr && !lease_->Good()) {
+  if (status.phase != Phase::kBlocked && lease_ != nullptr && !lease_->Good()) {
     status.phase = Phase::kBlocked;
-    status.last_error = "this node has no serving lease";
+    status.last_error = "this node is without a serving lease";
   }
   return status;
 }

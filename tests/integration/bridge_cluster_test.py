@@ -1,5 +1,6 @@
 """One node of three runs a bridge, and another takes over when it fails or leaves (G1, G2, G5, G8)."""
 
+import json
 import signal
 import time
 
@@ -27,7 +28,7 @@ class TakeoverTest(BridgeCase):
 
     def tearDown(self):
         """No clean stop: the last nodes would wait for a quorum."""
-        self.assertEqual([node.process.poll() for node in self.others], [None, None])
+        self.assertEqual([node.process.poll() for node in self.others], [None] * len(self.others))
 
     def await_runner(self, nodes):
         return wait_for(lambda: next((node for node in nodes if self.logs[node].find(CONNECTED)), None),
@@ -86,6 +87,15 @@ class TakeoverTest(BridgeCase):
             node.process.send_signal(signal.SIGCONT)
         self.runner.await_ready()
         self.assert_carries_both_ways(self.runner, self.remote)
+
+    def test_a_standby_node_without_a_lease_reports_the_bridge_as_blocked(self):
+        def find_blocked():
+            status, text = self.others[0].get("/api/v1/bridges", timeout_s=DEADLINE_S)
+            return status == 200 and next((one for one in json.loads(text)["bridges"] if one["state"] == "blocked"), None)
+
+        self.runner.kill()
+        self.others.pop().kill()
+        self.assertIn("serving lease", wait_for(find_blocked, "the bridge to be blocked", DEADLINE_S)["last_error"])
 
     def test_a_drained_runner_hands_over(self):
         path = f"/api/v1/cluster/members/{self.runner.settings['node.name']}/drain"
