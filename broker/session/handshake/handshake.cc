@@ -50,8 +50,10 @@ void Handshake::OnConnect(const mqtt::Frame& frame, bool is_last_input) {
   user_name_ = connect->user_name.value_or(std::string_view());
   // Its claim would publish the will, and could take over the client's next connection.
   if (waited_for_lease_ && is_last_input && client_.connection.peer_hung_up()) {
-    return Refuse(Reason::kServerUnavailable,
-                  "the client left while the node had no serving lease");
+    client_.ending().SetReason(Reason::kServerUnavailable,
+                               "the client left while the node had no serving lease");
+    client_.phase = Phase::kClosed;
+    return client_.connection.CloseNow(net::CloseCause::kNoLease);
   }
   if (const auto refusal = Negotiate(*connect, sessions.settings(), client_.max_qos(),
                                      sessions.gate().accounts(), terms)) {
