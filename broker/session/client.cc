@@ -28,7 +28,7 @@ net::InputResult Client::OnBytes(net::Connection& /*connection*/,
          !MustWait(frame)) {
     result.consumed += frame.size;
     sessions.counters().packets_received.Add();
-    Dispatch(frame, result.consumed == bytes.size());
+    Dispatch(frame, bytes.subspan(result.consumed));
   }
   if (outbound.streams() != nullptr) PumpStreams();
   if (quota != nullptr && bytes.size() + result.next_unit_bytes >= TenantMemory::kWatchedBytesMin) {
@@ -73,9 +73,10 @@ bool Client::MustWait(const mqtt::Frame& frame) {
          inbound.PauseUntilIdle();
 }
 
-[[gnu::always_inline]] inline void Client::Dispatch(const mqtt::Frame& frame, bool is_last_input) {
+[[gnu::always_inline]] inline void Client::Dispatch(const mqtt::Frame& frame,
+                                                    std::span<const std::uint8_t> rest) {
   if (phase != Phase::kConnected) [[unlikely]] {
-    if (phase == Phase::kNew) return handshake()->OnConnect(frame, is_last_input);
+    if (phase == Phase::kNew) return handshake()->OnConnect(frame, rest);
     if (frame.type() != PacketType::kAuth && frame.type() != PacketType::kDisconnect) {
       return ending().BreakOff(
           {Reason::kProtocolError,

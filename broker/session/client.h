@@ -129,7 +129,7 @@ class Client final : public net::Handler {
                                net::InputResult& result);
   // Pauses reading if the packet may not take effect yet.
   [[nodiscard]] bool MustWait(const mqtt::Frame& frame);
-  void Dispatch(const mqtt::Frame& frame, bool is_last_input);
+  void Dispatch(const mqtt::Frame& frame, std::span<const std::uint8_t> rest);
 };
 // Every idle connection pays for this, and the allocator's next size class is 224 bytes.
 static_assert(sizeof(Client) == 192);

@@ -166,6 +166,7 @@ TEST_F(Pause, AConnectThatWasAbandonedWithoutALeaseTakesNothingOverAndHasNoWill)
   rig().Pass(seconds(1));
   Peer& abandoned = rig().Open();
   abandoned.Send(MakeConnectWithWill(0));
+  abandoned.Publish("t", "Paho does not wait for CONNACK", QoS::k1);
   abandoned.Close();
   GrantLease();
   rig().Pass(seconds(1));

@@ -24,12 +24,21 @@ Handshake* FindAuthenticating(Sessions& sessions, net::ConnectionHandle handle) 
                                                                       : nullptr;
 }
 
+bool HasDisconnect(std::span<const std::uint8_t> input) {
+  mqtt::Frame frame;
+  while (mqtt::NextFrame(input, mqtt::kMaxPacketSize, &frame) == mqtt::FrameStatus::kComplete) {
+    if (frame.type() == mqtt::PacketType::kDisconnect) return true;
+    input = input.subspan(frame.size);
+  }
+  return false;
+}
+
 }  // namespace
 
 Handshake::Handshake(Client& client)
     : client_(client), waited_for_lease_(client.sessions.reactor().input_suspended()) {}
 
-void Handshake::OnConnect(const mqtt::Frame& frame, bool is_last_input) {
+void Handshake::OnConnect(const mqtt::Frame& frame, std::span<const std::uint8_t> rest) {
   Sessions& sessions = client_.sessions;
   Terms& terms = client_.terms;
   const auto connect = mqtt::DecodeConnect(frame);
@@ -48,8 +57,9 @@ void Handshake::OnConnect(const mqtt::Frame& frame, bool is_last_input) {
   terms.request_problem_information = connect->properties.request_problem_information;
   client_.id = SharedText(connect->client_id);
   user_name_ = connect->user_name.value_or(std::string_view());
-  // Its claim would publish the will, and could take over the client's next connection.
-  if (waited_for_lease_ && is_last_input && client_.connection.peer_hung_up()) {
+  // Its claim would publish the will, and could take over the client's next connection. A script
+  // that sends everything up to DISCONNECT without waiting has not given up.
+  if (waited_for_lease_ && client_.connection.peer_hung_up() && !HasDisconnect(rest)) {
     client_.ending().SetReason(Reason::kServerUnavailable,
                                "the client left while the node had no serving lease");
     client_.phase = Phase::kClosed;

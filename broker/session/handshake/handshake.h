@@ -10,8 +10,10 @@
 // once more after authentication. The handshake destroys itself when the claim is granted.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -26,8 +28,8 @@ class Handshake {
  public:
   explicit Handshake(Client& client);
 
-  // `is_last_input`: nothing has been read behind the frame.
-  void OnConnect(const mqtt::Frame& frame, bool is_last_input);
+  // `rest`: the input that has been read behind the frame.
+  void OnConnect(const mqtt::Frame& frame, std::span<const std::uint8_t> rest);
   // Instead of CONNECT, for a bridge that this node runs.
   void LogInBridge(const BridgeLogin& login);
   // `data` is the last of an authentication exchange, for CONNACK.
