@@ -20,8 +20,24 @@ class _Numbers:
                        if found == name and all(have.get(key) == want for key, want in labels.items())))
 
 
+def find_pending_will_delay_s(history):
+    """The longest delay of a will that nobody has received and whose session was not resumed; 0 if there is none."""
+    pending = {}
+    for event in history:
+        if event.kind == "connect" and event.info.get("delay_s"):
+            pending[event.client] = event
+        elif event.kind == "connack" and event.client in pending and event.conn != pending[event.client].conn:
+            del pending[event.client]
+        elif event.kind == "got" and event.message:
+            pending.pop(event.message.publisher, None)
+    return max((event.info["delay_s"] for event in pending.values()), default=0)
+
+
 def run(world, settle):
     """Violations of the account, and the account itself. `settle` lets the world turn until it is quiet."""
+    if delay_s := find_pending_will_delay_s(world.history):
+        due = world.now() + delay_s + 1
+        settle("the delayed wills", until=lambda: world.now() > due and all(actor.idle() for actor in world.actors))
     online = Subscriber(world, "a-online", [("a/wanted", 2)], durable=True)
     direct = Subscriber(world, "a-direct", [("a/wanted", 2)], durable=False)
     away = Subscriber(world, "a-away", [("a/wanted", 2)], durable=True, away=True)

@@ -10,6 +10,7 @@ from unittest import mock
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from world import World  # noqa: E402  (makes the test support importable)
+from account import find_pending_will_delay_s  # noqa: E402
 from actors import Contender  # noqa: E402
 from checker import check, check_account  # noqa: E402
 from figures import Figures  # noqa: E402
@@ -748,6 +749,16 @@ class Account(unittest.TestCase):
     def test_equal_numbers_are_clean_and_others_are_not(self):
         self.assertEqual(check_account({"received": (3, 3)}), [])
         self.assertEqual([one.kind for one in check_account({"received": (3, 3), "queued": (1, 0)})], ["account"])
+
+    def test_a_delayed_will_is_pending_until_it_is_received_or_its_session_is_resumed(self):
+        story, will = Story(), Message("dead", "w", 2, 1)
+        story.opens("dead", will=will, delay_s=8)
+        story.opens("resuming", will=Message("resuming", "w", 2, 1), delay_s=5)
+        self.assertEqual(find_pending_will_delay_s(story.history), 8)
+        story.gets("watcher", story.opens("watcher"), will)
+        self.assertEqual(find_pending_will_delay_s(story.history), 5)
+        story.opens("resuming")
+        self.assertEqual(find_pending_will_delay_s(story.history), 0)
 
 
 class Filters(unittest.TestCase):
