@@ -16,7 +16,8 @@ sys.path[:0] = [str(TOP / folder) for folder in (".", "tests", "tests/integratio
 sys.dont_write_bytecode = True
 
 from tools.benchmarks import BENCHMARKS, all as bench_all, command, scale  # noqa: E402
-from tools.benchmarks.harness import page  # noqa: E402
+from tools.benchmarks.harness import page, report  # noqa: E402
+from tools.benchmarks.harness.errors import RunFailed  # noqa: E402
 from support.broker_process import wait_for  # noqa: E402
 
 OLD_NAMES = "backup bridge compare hook limits scale search small start storm".split()
@@ -81,11 +82,28 @@ class Bench(unittest.TestCase):
             self.assertNotIn("not measured", chart)
 
     def test_the_page_gets_figures_without_targets(self):
-        table = ("| part | figure | measured | target | |\n|---|---|---:|---:|---|\n"
-                 "| a | x \\| y | 3 ms | at most 2 ms | MISSED |\n| a | rows | 7 | 7 | ok |\n| b | time | 1 s |  |  |\n")
-        self.assertEqual(page.extract_tables(table),
-                         "| part | figure | measured |\n|---|---|---:|\n| a | x \\| y | 3 ms |\n| b | time | 1 s |")
-        self.assertNotRegex((TOP / page.PAGE).read_text(), r"MISSED|\| target \|")
+        def measure(add):
+            add(report.at_most("x | y", 2126, 2, "ms"))
+            add(report.Row("append", "1", cells={"case": "1,024 B", "CPU": "0.3233", "per s": ""}))
+            add(report.all_of("rows", 7, 7))
+            add(report.at_most("only a verdict", 1, 2).with_cells({}))
+            add(report.duration("time", 1.5))
+            raise RunFailed("no broker")
+
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            self.assertEqual(report.run_parts([("a", 60, measure)], is_on_page=True), 1)
+        self.assertIn("| a | x \\| y | 2,126 ms | at most 2 ms | MISSED |\n", output.getvalue())
+        self.assertEqual(page.extract_tables(output.getvalue()),
+                         "| what | measured |\n|---|---:|\n| x \\| y | 2,130 ms |\n| time | 1.5 s |\n\n"
+                         "| case | CPU | per s |\n|---|---:|---:|\n| 1,024 B | 0.323 |  |\n\n"
+                         "| not measured | reason |\n|---|---:|\n| a | no broker |")
+        self.assertNotRegex((TOP / page.PAGE).read_text(), r"MISSED|\| (target|part) \|")
+
+    def test_a_stopped_run_prints_its_tables(self):
+        parts = [("a", 60, lambda add: add(report.Row("time", "1 s"))), ("b", 60, lambda add: sys.exit(143))]
+        with contextlib.redirect_stdout(io.StringIO()) as output, self.assertRaises(SystemExit):
+            report.run_parts(parts, is_on_page=True)
+        self.assertEqual(page.extract_tables(output.getvalue()), "| what | measured |\n|---|---:|\n| time | 1 s |")
 
 
 MESSAGES = """| case | one node per s | three nodes CPU | three nodes per s |
@@ -133,8 +151,8 @@ class All(unittest.TestCase):
         for quote in ("<!--qos0.cpu3-->1.3 us<", "<!--durable.cpu3-->12 us<", "<!--capacity.3-->250,000<"):
             self.assertIn(quote, self.read("deploy/docs/sizing.md"))
         self.assertIn(">2,350,000<", self.read("deploy/docs/performance-rate.svg"))
-        (report,) = (self.top / "build/bench").iterdir()
-        self.assertRegex(report.read_text(), r"(?s)the setup.*a log between the rows.*progress")
+        (log_file,) = (self.top / "build/bench").iterdir()
+        self.assertRegex(log_file.read_text(), r"(?s)the setup.*a log between the rows.*progress")
 
     def test_a_bad_run_keeps_its_rows_and_the_other_tables(self):
         self.fill_page()

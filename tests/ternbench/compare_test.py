@@ -44,7 +44,7 @@ class Compare(unittest.TestCase):
                        "--seconds", "0.5", "--warmup", "0.1", "--repetitions", "1", "--load", "0")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("\nold: ternmq ", done.stdout)
-        self.assertIn("| mosquitto: CPU us | old: CPU us |", done.stdout)
+        self.assertIn("| mosquitto: CPU µs | old: CPU µs |", done.stdout)
         self.assertRegex(done.stdout, r"64 B \| [\d.]+ \| [\d.]+ \|")
         self.assertIn("old is not at /nowhere", compare("--brokers", "mosquitto", "--old", "/nowhere").stderr)
 

@@ -156,7 +156,7 @@ def format_medians(runs: Runs, section: str, key: str, spec: str) -> list[str]:
 def format_latency(runs: Runs) -> list[str]:
     def format_quantile(results: list[Result], quantile: str) -> str:
         us = take_median(results, "latency_us", quantile)
-        return f"{us:.0f} us" if us < 1000 else f"{us / 1000:.1f} ms"
+        return f"{us:.0f} µs" if us < 1000 else f"{us / 1000:.1f} ms"
 
     return [f"{format_quantile(results, 'p50')} / {format_quantile(results, 'p99')}" if results else "-"
             for results in runs.values()]
@@ -261,7 +261,7 @@ def print_report(options: argparse.Namespace, results: list[Result], rows: dict[
     print(f"Medians of {options.repetitions} runs of {options.seconds:g} s after {options.warmup:g} s, the brokers "
           "taking turns. Loopback, MQTT 3.1.1; generator and broker share the processors.")
     cpu, rate, latency, generator = ([form.format(name) for name in options.brokers]
-                                     for form in ("{}: CPU us", "{}: per s", "{}: p50 / p99", "generator us, {}"))
+                                     for form in ("{}: CPU µs", "{}: per s", "{}: p50 / p99", "generator µs, {}"))
     headers = {"messages": ["Message, per delivery", *cpu, *rate, "sent per s", *latency, *generator],
                "connections": ["Connection", *cpu, *rate, *latency],
                "memory": ["Memory per connection (RSS, bytes)", *options.brokers]}

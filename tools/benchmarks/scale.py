@@ -31,7 +31,7 @@ from .harness.errors import TARGET_MISSED, RunFailed, UsageError
 from .harness.nodes import MIB, Node, await_balance, list_pids, list_shards, measure_peak, run_cluster
 from .harness.options import add_programs, add_seconds, add_settings, build_old_release, require_programs
 from .harness.process import compute_shares, count_store_threads, count_wakeups, sample_threads
-from .harness.report import Report, Row, at_most, format_number, run_parts
+from .harness.report import Report, at_most, format_number, run_parts
 from .harness.ternbench import Result, run_ternbench
 
 SPEED_PARTS = ("qos0", "qos1", "shared", "durable-qos1", "durable-qos2", "retained", "cluster", "fleet", "lone", "idle")
@@ -43,9 +43,9 @@ WARMUP_S = 0.5
 WORKERS_KEY = "node.workers"
 # Enough clients and topics that the hash gives each shard about the same number.
 SHARE_WORKLOADS = {
-    "publish": "one-to-one -c 576 -w 8 --qos 1 --durable",
-    "retain": "publish -c 144 -w 16 --topics 16 --qos 1 --retain",
-    "connect": "connect -c 500 --subscribe",
+    "publishes": "one-to-one -c 576 -w 8 --qos 1 --durable",
+    "retained writes": "publish -c 144 -w 16 --topics 16 --qos 1 --retain",
+    "connects": "connect -c 500 --subscribe",
 }
 IMBALANCE_MAX = 1.5
 THREAD_PERCENT_MAX = {9: 9}  # of the cluster's CPU, by number of nodes
@@ -99,12 +99,12 @@ def format_count(count: int, noun: str) -> str:
     return f"{count} {noun}{'' if count == 1 else 's'}"
 
 
-def judge_shares(figure: str, percents: list[float], limit: float) -> Row:
-    return dataclasses.replace(at_most(f"{figure}: {', '.join(SHARE_WORKLOADS)}", max(percents), min(limit, 100), "%"),
-                               measured=", ".join(f"{percent:.1f}" for percent in percents) + " %")
-
-
 def measure_shares(options: Options, report: Report, count: int, workers: int) -> None:
+    def judge(figure: str, prefix: str, percents: list[float], limit: float) -> None:
+        cells = {prefix + load: f"{percent:.1f} %" for load, percent in zip(SHARE_WORKLOADS, percents)}
+        row = at_most(f"{figure}, highest of the loads", max(percents), min(limit, 100), "%", 1)
+        report(row.with_cells({"nodes": str(count), "workers": str(workers), **cells}))
+
     with run_balanced(options.new.configure({WORKERS_KEY: workers}), count) as nodes:
         pids, shares = list_pids(nodes), []
         threads = min(count * (workers or count_store_threads(pids[0])), len(list_shards(nodes[0])))
@@ -112,9 +112,9 @@ def measure_shares(options: Options, report: Report, count: int, workers: int) -
             before = sample_threads(pids)
             run_load(options, nodes, workload, warmup_s=0)
             shares.append(compute_shares(before, sample_threads(pids)))
-    report(judge_shares("of store CPU", [share.store_of_store for share in shares], 100 * IMBALANCE_MAX / threads))
+    judge("of store CPU", "", [share.store_of_store for share in shares], 100 * IMBALANCE_MAX / threads)
     if count in THREAD_PERCENT_MAX:
-        report(judge_shares("any thread, of all CPU", [share.busiest_of_all for share in shares], THREAD_PERCENT_MAX[count]))
+        judge("any thread, of all CPU", "any thread: ", [share.busiest_of_all for share in shares], THREAD_PERCENT_MAX[count])
 
 
 @dataclasses.dataclass(frozen=True)
@@ -228,7 +228,8 @@ def run(arguments: argparse.Namespace) -> int:
     if min(numbers) <= 0:
         raise UsageError("--nodes, --workers, --seconds, --rounds and --deadline must be greater than 0")
     require_programs(arguments, "ternmq", "ternbench")
-    if set(arguments.only) != {"share"}:
+    is_share_only = set(arguments.only) == {"share"}
+    if not is_share_only:
         arguments.old = arguments.old or build_old_release()
         require_programs(arguments, "old")
     options = Options(Program(arguments.ternmq, dict(arguments.set)), Program(arguments.old, {}), arguments.ternbench,
@@ -236,6 +237,6 @@ def run(arguments: argparse.Namespace) -> int:
     parts = [(name, arguments.deadline, measure) for name, measure in list_runs(options, arguments)]
     if not parts:
         raise UsageError("nothing to run; these parts need --nodes 1 or 3")
-    if run_parts(parts):
+    if run_parts(parts, is_on_page=is_share_only):
         raise RunFailed(TARGET_MISSED + "see the rows that say MISSED")
     return 0

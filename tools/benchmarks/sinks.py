@@ -1,4 +1,4 @@
-"""Measures sinks against their targets, and prints a Markdown table. It needs 4 minutes and 4 GB of disk.
+"""Measures sinks against their targets, and prints Markdown tables. It needs 4 minutes and 4 GB of disk.
 
     tools/bench sinks [--only PART...] [--scale 0.02]
 
@@ -105,6 +105,13 @@ def measure_backlog(node: Node, count: int) -> Cost:
     return cost
 
 
+def make_rate_row(case: str, cost: Cost, rate_min: int = 0, copy_rate: float = 0) -> Row:
+    return Row(case, str(cost), f"at least {rate_min:,}/s" if rate_min else "", cost.per_second >= rate_min, {
+        "case": case, "CPU, µs": format_number(cost.cpu_us), "records per s": format_number(cost.per_second),
+        "`\\copy` per s": format_number(copy_rate) if copy_rate else "",
+        "share of `\\copy`'s rate": f"{100 * cost.per_second / copy_rate:.0f} %" if copy_rate else ""})
+
+
 def compare_with_copy(name: str, database: Any, node: Node, count: int, report: Report) -> None:
     costs, copy_rates, file = [], [], database.folder / "rows"
     for _ in range(3):
@@ -120,33 +127,34 @@ def compare_with_copy(name: str, database: Any, node: Node, count: int, report: 
         database.query("TRUNCATE readings; CHECKPOINT")
     cost, copy_rate = sorted(costs, key=lambda each: each.per_second)[1], statistics.median(copy_rates)
     share = 100 * cost.per_second / copy_rate
-    report(Row(name, str(cost), "at least 50,000/s", cost.per_second >= 50_000))
-    report(Row(f"{name}: share of `\\copy`'s {format_number(copy_rate)}/s", f"{share:.0f} %", "at least 70 %", share >= 70))
+    report(make_rate_row(name, cost, 50_000, copy_rate))
+    report(Row(f"{name}: share of `\\copy`'s rate", f"{share:.0f} %", "at least 70 %", share >= 70, cells={}))
 
 
 def measure_postgresql(options: Options, report: Report) -> None:
     count = scale(options, 500_000)
     with run_database(DEFAULT_TABLE) as database, run_sink(options, make_target(database)) as (node,):
         make_backlog(options, node, count)
-        compare_with_copy("default columns", database, node, count, report)
+        compare_with_copy("PostgreSQL, default columns", database, node, count, report)
     count = scale(options, 200_000)
     with run_database(JSON_TABLE) as database, run_sink(options, make_target(database, columns=JSON_COLUMNS)) as (node,):
         make_backlog(options, node, count, is_json=True)
-        compare_with_copy("two JSON fields and `jsonb`", database, node, count, report)
+        compare_with_copy("PostgreSQL, two JSON fields and `jsonb`", database, node, count, report)
         database.query("ALTER TABLE readings ADD CHECK (n % 1000 <> 617)")
         bad = len(range(617, count, 1000))
-        report(Row("the same, with one bad record in 1,000", str(measure_backlog(node, count))))
+        report(make_rate_row("The same, with one bad record in 1,000", measure_backlog(node, count)))
         report(all_of("its rows", int(database.query("SELECT count(DISTINCT n) FROM readings")), count - bad))
         report(all_of("its dead letters", int(read_sink(node)["dead_letters"]), bad))
 
 
-def measure_target(options: Options, target: dict[str, Any], count_received: Callable[[], int], report: Report) -> None:
+def measure_target(name: str, options: Options, target: dict[str, Any], count_received: Callable[[], int],
+                   report: Report) -> None:
     count = scale(options, 1_000_000)
     with run_sink(options, target) as (node,):
         make_backlog(options, node, count)
         cost = measure_backlog(node, count)
-    report(Row("rate", f"{format_number(cost.per_second)}/s", "at least 100,000/s", cost.per_second >= 100_000))
-    report(at_most("CPU per record", cost.cpu_us, 5, "us", 1))
+    report(make_rate_row(name, cost, 100_000))
+    report(at_most("CPU per record", cost.cpu_us, 5, "µs", 1).with_cells({}))
     report(all_of("records received", count_received(), count))
 
 
@@ -160,7 +168,7 @@ def measure_http(options: Options, report: Report) -> None:
     with HttpService() as service:
         service.answer = count_lines
         service.requests = service.accepted = collections.deque(maxlen=0)
-        measure_target(options, {"http": {"url": service.url}}, lambda: sum(lines), report)
+        measure_target("HTTP", options, {"http": {"url": service.url}}, lambda: sum(lines), report)
 
 
 def measure_kafka(options: Options, report: Report) -> None:
@@ -170,7 +178,8 @@ def measure_kafka(options: Options, report: Report) -> None:
 
         kafka.create_topic("readings")
         print(f"bootstrap.servers={kafka.servers}", file=properties, flush=True)
-        measure_target(options, {"kafka": {"properties_file": properties.name, "topic": "readings"}}, read_end_offset, report)
+        target = {"kafka": {"properties_file": properties.name, "topic": "readings"}}
+        measure_target("Kafka", options, target, read_end_offset, report)
 
 
 @contextlib.contextmanager
@@ -197,7 +206,7 @@ def measure_latency(options: Options, report: Report) -> None:
                 start = time.monotonic()
                 await_rows(number + 1)
                 waits.append(1000 * (time.monotonic() - start))
-    report(at_most("PUBACK to row, p99", statistics.quantiles(waits, n=100, method="inclusive")[-1], 100, "ms"))
+    report(at_most("Latency from PUBACK to the row, p99", statistics.quantiles(waits, n=100, method="inclusive")[-1], 100, "ms"))
 
 
 def measure_failover(options: Options, report: Report) -> None:
@@ -215,7 +224,7 @@ def measure_failover(options: Options, report: Report) -> None:
                 await_rows(number + 1)
                 waits.append(1000 * (time.monotonic() - start))
             victim.start_again().await_ready(DEADLINE_S)
-    report(at_most("writing again after the leader is killed, longest of three", max(waits), 1000, "ms"))
+    report(at_most("Failover after the leader is killed, longest of three", max(waits), 1000, "ms"))
 
 
 def measure_outage(options: Options, report: Report) -> None:
@@ -225,13 +234,18 @@ def measure_outage(options: Options, report: Report) -> None:
         p99_us = run_ternbench(options.ternbench, [node], APPEND, "-n", count)["latency_us"]["p99"]
         return p99_us / 1000, node.peak_rss_bytes() / MIB
 
+    def compare(figure: str, value: float, plain: float, limit: float, unit: str, digits: int = 0) -> None:
+        row = at_most(figure, value, limit, unit, digits)
+        report(row.with_cells({"while PostgreSQL is down": figure, "with the sink": row.measured,
+                               "without a sink": f"{plain:.{digits}f} {unit}"}))
+
     with run_sink(options, None) as (node,):
         plain_ms, plain_mib = fill(node)
     with run_database("id text") as database, run_sink(options, make_target(database, columns={"id": "{id}"})) as (node,):
         database.crash()
         p99_ms, peak_mib = fill(node)
-        report(at_most(f"PUBACK p99 at saturation; {plain_ms:.1f} ms without the sink", p99_ms, 1.25 * plain_ms, "ms", 1))
-        report(at_most(f"peak memory; {plain_mib:.0f} MiB without the sink", peak_mib, round(plain_mib) + 32, "MiB"))
+        compare("PUBACK latency at saturation, p99", p99_ms, plain_ms, 1.25 * plain_ms, "ms", 1)
+        compare("Peak memory", peak_mib, plain_mib, round(plain_mib) + 32, "MiB")
         database.start()
         await_end(node)
         (rows, distinct), = database.select("SELECT count(*) AS n, count(DISTINCT split_part(id, ':', 3)::int) FROM readings")
@@ -262,6 +276,6 @@ def run(options: Options) -> int:
     require_programs(options, "ternmq", "ternbench")
     if not postgresql.PROGRAMS:
         raise UsageError("PostgreSQL is not installed; run tools/install-packages test")
-    if run_parts((name, options.deadline, functools.partial(PARTS[name], options)) for name in options.only):
+    if run_parts([(name, options.deadline, functools.partial(PARTS[name], options)) for name in options.only], is_on_page=True):
         raise RunFailed(TARGET_MISSED + "see the rows that say MISSED")
     return 0

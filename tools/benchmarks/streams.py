@@ -1,4 +1,4 @@
-"""Measures streams and work queues against their targets, and prints a Markdown table. It needs 7 minutes and 6 GB of disk.
+"""Measures streams and work queues against their targets, and prints Markdown tables. It needs 7 minutes and 6 GB of disk.
 
     tools/bench streams [--only PART...] [--scale 0.02]
 
@@ -30,7 +30,7 @@ from .harness.errors import TARGET_MISSED, RunFailed, UsageError
 from .harness.nodes import MIB, Node, await_balance, call_api, list_pids, list_shards, measure_disk, poll, run_cluster
 from .harness.options import add_programs, require_programs
 from .harness.process import count_written_bytes, evict_from_page_cache, read_cpu_seconds
-from .harness.report import Report, Row, at_most, duration, format_number, run_parts
+from .harness.report import Report, Row, at_most, format_number, run_parts
 from .harness.ternbench import run_ternbench
 from .harness.traffic import open_client
 
@@ -55,7 +55,14 @@ class Cost(NamedTuple):
     per_second: float
 
     def __str__(self) -> str:
-        return f"{format_number(self.cpu_us)} us, {format_number(self.per_second)}/s"
+        return f"{format_number(self.cpu_us)} µs, {format_number(self.per_second)}/s"
+
+
+def make_cost_row(case: str, nodes: int, cost: Cost, rival: Cost | None = None, target: str = "", met: bool = True) -> Row:
+    rival_cpu, rival_rate = map(format_number, rival) if rival else ("", "")
+    return Row(case, str(cost), target, met, {
+        "case": case, "nodes": str(nodes), "TernMQ CPU, µs": format_number(cost.cpu_us), "JetStream CPU, µs": rival_cpu,
+        "TernMQ per s": format_number(cost.per_second), "JetStream per s": rival_rate})
 
 
 def scale(options: Options, count: int) -> int:
@@ -134,7 +141,8 @@ def measure_disturbance(options: Options, nodes: list[Node], count: int, report:
             return p99.result()
 
     alone, beside = (statistics.median(p99s) for p99s in zip(*((probe(), probe_beside_replay()) for _ in range(3))))
-    report(at_most(f"other clients' p99 during replay; {alone:.1f} ms without", beside, round(2 * alone, 1), "ms", 1))
+    report(Row("Other clients' p99 latency without a replay", f"{alone:.1f} ms"))
+    report(at_most("Other clients' p99 latency during a replay", beside, round(2 * alone, 1), "ms", 1))
 
 
 def measure_repair(nodes: list[Node], report: Report) -> None:
@@ -149,7 +157,8 @@ def measure_repair(nodes: list[Node], report: Report) -> None:
     start = time.monotonic()
     nodes[-1].start_again().await_ready(DEADLINE_S)
     wait_for(is_repaired, "the repair", DEADLINE_S, 0.1)
-    report(duration(f"repair of a node that has lost its disk, with {size / MIB:,.0f} MiB", time.monotonic() - start))
+    seconds = time.monotonic() - start
+    report(Row("Repair of a node that has lost its disk", f"{seconds:.1f} s for {format_number(size / MIB)} MiB"))
 
 
 def measure_log(replicas: int, options: Options, report: Report) -> None:
@@ -160,18 +169,18 @@ def measure_log(replicas: int, options: Options, report: Report) -> None:
             return measure_cost(nodes, lambda: run_load(options, nodes, f"{workload} --incompressible", count), True)
 
         durable = measure_writes(DURABLE)
-        report(Row("durable QoS 1 delivery", str(durable)))
+        report(make_cost_row("Durable QoS 1 delivery", replicas, durable))
 
         def compare(name: str, cost: Cost, share_max: float, rival: Cost) -> None:
-            report(Row(name, str(cost), f"at most {format_number(share_max * durable.cpu_us)} us",
-                       cost.cpu_us <= share_max * durable.cpu_us))
-            report(Row(f"{name}: JetStream, which does not sync", str(rival), "more CPU than TernMQ", rival.cpu_us > cost.cpu_us))
+            limit_us = share_max * durable.cpu_us
+            report(make_cost_row(name, replicas, cost, rival, f"at most {format_number(limit_us)} µs", cost.cpu_us <= limit_us))
+            report(Row(f"{name}: JetStream", str(rival), "more CPU than TernMQ", rival.cpu_us > cost.cpu_us, cells={}))
 
         create_stream(nodes[0], 1024 * MIB)
-        compare("append", measure_writes(APPEND), 1, rivals[0])
+        compare("Append", measure_writes(APPEND), 1, rivals[0])
         for qos, rival in zip((1, 0), rivals[1:]):
             cost = measure_replay(nodes, lambda node: run_load(options, [node], f"{REPLAY} --subscriber-qos {qos}", count))
-            compare(f"replay at QoS {qos}", cost, 0.5, rival)
+            compare(f"Replay at QoS {qos}", cost, 0.5, rival)
         if replicas == 1:
             measure_disturbance(options, nodes, count, report)
         else:
@@ -205,11 +214,11 @@ def measure_queue(options: Options, report: Report) -> None:
         call_api(nodes[0], "POST", "/queues", {"name": "tb", "filter": "tb/1/0/+/+"})  # ternbench's shared subscription
         cost = measure_cost(nodes, lambda: run_load(options, nodes, f"{FAN_IN} -S 16 --shared", count))
         wait_for(lambda: int(call_api(nodes[0], "GET", "/queues/tb")["finished"]) == count, "the queue to finish every message")
-        report(Row("publish and finish, 16 members, three nodes", str(cost), "at least 50,000/s", cost.per_second >= 50_000))
+        report(make_cost_row("Work queue with 16 members", 3, cost, None, "at least 50,000/s", cost.per_second >= 50_000))
         call_api(nodes[0], "POST", "/queues", {"name": "jobs", "filter": "jobs"})
-        for name, kills_node, limit_ms in (("a member", False, 100), ("its node", True, 3000)):
+        for name, kills_node, limit_ms in (("a queue member", False, 100), ("a queue member's node", True, 3000)):
             longest = max(time_redelivery(node, nodes[number - 1], kills_node) for number, node in enumerate(nodes))
-            report(at_most(f"redelivery after {name} is killed, longest of three", 1000 * longest, limit_ms, "ms"))
+            report(at_most(f"Redelivery after {name} is killed, longest of three", 1000 * longest, limit_ms, "ms"))
 
 
 def measure_trimming(options: Options, report: Report) -> None:
@@ -223,11 +232,12 @@ def measure_trimming(options: Options, report: Report) -> None:
         await_tables([node])
         stream = call_api(node, "GET", "/streams/tb")
         appended = load.result() * int(stream["bytes"]) / int(stream["messages"])
-        report(at_most(f"peak size of the tables / max_bytes of {max_bytes // MIB:,} MiB", peak / max_bytes, 1.5, digits=2))
-        report(at_most("table writes / appended bytes", count_written_bytes(node.process.pid, "rocksdb") / appended, 4, digits=2))
+        report(at_most(f"Peak disk usage per byte of `max_bytes` ({max_bytes // MIB:,} MiB)", peak / max_bytes, 1.5, digits=2))
+        written = count_written_bytes(node.process.pid, "rocksdb")
+        report(at_most("Bytes written to disk per appended byte", written / appended, 4, digits=2))
         call_api(node, "POST", "/streams/tb/purge", {})
         await_tables([node])
-        report(Row("tables after a purge and the next checkpoint", f"{measure_disk(node, 'tables') / MIB:.0f} MiB"))
+        report(Row("Disk usage after a purge and the next checkpoint", f"{measure_disk(node, 'tables') / MIB:.0f} MiB"))
 
 
 def measure_restart(node: Node) -> tuple[float, float]:
@@ -245,17 +255,16 @@ def measure_long_stream(options: Options, report: Report) -> None:
     with run_nodes(options, 1) as (node,):
         create_stream(node, scale(options, 14_000) * MIB)
         empty_s, empty_mib = measure_restart(node)
-        running_mib = []
-        for part in (count // 10, count - count // 10):
-            run_load(options, [node], APPEND, part)
+        appended = 0
+        for total in (count // 10, count):
+            appended += run_load(options, [node], APPEND, total - appended)
             await_tables([node])
-            running_mib.append(node.anonymous_bytes() / MIB)
+            report(Row(f"Memory just after {total:,} appends", f"{node.anonymous_bytes() / MIB:.0f} MiB"))
         full_s, full_mib = measure_restart(node)
         if (stored := int(call_api(node, "GET", "/streams/tb")["messages"])) != count:
             raise RunFailed(f"the stream has {stored} of {count} records")
-        report(Row(f"memory just after {count // 10:,} and {count:,} appends", "{:.0f} and {:.0f} MiB".format(*running_mib)))
-        report(at_most("idle memory after a restart, above that with an empty stream", full_mib - empty_mib, 16, "MiB", 1))
-        report(at_most("startup time, above that with an empty stream", full_s - empty_s, 1, "s", 2))
+        report(at_most(f"Extra idle memory after a restart with {count:,} records", full_mib - empty_mib, 16, "MiB", 1))
+        report(at_most(f"Extra startup time with {count:,} records", full_s - empty_s, 1, "s", 2))
 
 
 PARTS: dict[str, Callable[[Options, Report], None]] = {
@@ -288,6 +297,6 @@ def run(options: Options) -> int:
     check_part_options(options)
     if {"one-node", "three-nodes"} & set(options.only) and not jetstream.NATS_SERVER:
         raise UsageError("nats-server is not installed; run tools/install-packages test")
-    if run_parts((name, options.deadline, functools.partial(PARTS[name], options)) for name in options.only):
+    if run_parts([(name, options.deadline, functools.partial(PARTS[name], options)) for name in options.only], is_on_page=True):
         raise RunFailed(TARGET_MISSED + "see the rows that say MISSED")
     return 0

@@ -1,4 +1,4 @@
-"""Measures tenants against their targets, and prints a Markdown table. It needs about 3 minutes.
+"""Measures tenants against their targets, and prints Markdown tables. It needs about 3 minutes.
 
     tools/bench tenants [--only PART...] [--scale 0.01] [--baseline PROGRAM]
 
@@ -97,7 +97,9 @@ def run_as_user(options: Options, nodes: list[Node], number: int, workload: str)
 
 def compare(figure: str, value: float, base: float, limit: float, unit: str = "") -> Row:
     values = f"{format_number(value, 4)} / {format_number(base, 4)} {unit}".strip()
-    return at_most(f"{figure}: {values}", value / base, limit, digits=3)
+    return at_most(f"{figure}: {values}", value / base, limit, digits=3).with_cells({
+        "what": figure, "measured": f"{format_number(value)} {unit}".strip(), "baseline": f"{format_number(base)} {unit}".strip(),
+        "ratio": format_number(value / base)})
 
 
 def measure_without_tenant(options: Options, report: Report) -> None:
@@ -109,7 +111,7 @@ def measure_without_tenant(options: Options, report: Report) -> None:
     counts = (count_instructions(program, options.ternbench, cases.values(), scale(options, 100_000))
               for program in (options.ternmq, options.baseline))
     for name, now, before in zip(cases, *counts):
-        report(compare(f"instructions per {name} message, against the baseline", now, before, 1.01))
+        report(compare(f"Instructions per {name} message", now, before, 1.01))
 
     def measure_connection(program: str) -> float:
         with run_cluster(program, 1, {}) as nodes:
@@ -117,7 +119,7 @@ def measure_without_tenant(options: Options, report: Report) -> None:
             result = run_ternbench(options.ternbench, nodes, f"idle --warmup {memory.SETTLE_S} -s 0.1 -c", scale(options, 15_000))
         return float(result["broker"]["anon_bytes_per_connection"])
 
-    report(compare("memory per connection, against the baseline", measure_connection(options.ternmq),
+    report(compare("Memory per connection", measure_connection(options.ternmq),
                    measure_connection(options.baseline), 1.01, "B"))
 
 
@@ -130,8 +132,8 @@ def measure_inside(options: Options, report: Report) -> None:
         rounds = [[run_as_user(options, where, user, PAIRS)["broker"]["cpu_us_per_work"]
                    for where, user in ((plain, 0), (nodes, 0), (nodes, 1))] for _ in range(ROUNDS)]
     base, free, limited = (statistics.median(costs) for costs in zip(*rounds))
-    report(compare("CPU per QoS 0 message, against no tenant", free, base, 1.1, "us"))
-    report(compare("the same with rate quotas", limited, base, 1.1, "us"))
+    report(compare("CPU per QoS 0 message in a tenant", free, base, 1.1, "µs"))
+    report(compare("The same, with rate quotas", limited, base, 1.1, "µs"))
 
 
 def measure_idle_fleet(options: Options, count: int, tenant_count: int) -> tuple[float, float]:
@@ -159,9 +161,9 @@ def measure_idle_fleet(options: Options, count: int, tenant_count: int) -> tuple
 def measure_many(options: Options, report: Report) -> None:
     count = scale(options, 10_000)
     (base_bytes, base_cpu), (size, cpu) = (measure_idle_fleet(options, count, tenants) for tenants in (1, count))
-    report(at_most(f"memory per tenant and node; {count:,} with 1 connection and {OFFLINE_PER_TENANT} offline sessions each",
-                   (size - base_bytes) / (count - 1), 4096, "B"))
-    report(at_most(f"idle CPU per node, above the {base_cpu:.2f} % with one tenant", cpu - base_cpu, 1, "%", 2))
+    report(at_most(f"Memory per tenant and node, with {count:,} tenants", (size - base_bytes) / (count - 1), 4096, "B"))
+    report(Row("Idle CPU per node with one tenant", f"{base_cpu:.2f} %"))
+    report(at_most(f"Extra idle CPU per node with {count:,} tenants", cpu - base_cpu, 1, "%", 2))
 
 
 def measure_noisy(options: Options, report: Report) -> None:
@@ -175,10 +177,10 @@ def measure_noisy(options: Options, report: Report) -> None:
         import_users(nodes[0], ["quiet", "noisy"])
         alone = probe()
         flood = pool.submit(run_as_user, options, nodes, 1, f"one-to-one -c 30 --rate {100 * rate} --warmup 1 -s 10 --drain 0.1")
-        report(compare("another tenant's p99, against that without the load", probe(), alone, 2, "us"))
+        report(compare("Latency beside a noisy tenant, p99", probe() / 1000, alone / 1000, 2, "ms"))
         share = flood.result()["work"]["per_second"] / rate
-        report(Row(f"delivered rate over 10 s, against the quota: {share * rate:,.0f} / {rate:,} per s", f"{share:.3f}",
-                   "0.9 to 1.1", 0.9 <= share <= 1.1))
+        report(Row(f"Delivered rate of a noisy tenant with a quota of {rate:,} per s", f"{share * rate:,.0f} per s",
+                   "within 10 % of the quota", 0.9 <= share <= 1.1))
 
 
 def measure_creation(options: Options, report: Report) -> None:
@@ -197,8 +199,8 @@ def measure_creation(options: Options, report: Report) -> None:
             times_ms.append(1000 * (time.monotonic() - start))
             for client in [Client(port, f"meter-{port}") for port in ports[tenant]]:
                 client.await_connack().close()
-    report(at_most("the first tenant, which reserves the prefix", times_ms[0], 100, "ms"))
-    report(at_most(f"a further one, longest of {len(times_ms) - 1}", max(times_ms[1:]), 100, "ms"))
+    report(at_most("Creating the first tenant, which reserves the prefix", times_ms[0], 100, "ms"))
+    report(at_most(f"Creating a further tenant, longest of {len(times_ms) - 1}", max(times_ms[1:]), 100, "ms"))
 
 
 def read_buckets(node: Node, histogram: str) -> collections.Counter[float]:
@@ -220,12 +222,13 @@ def measure_deletion(options: Options, report: Report) -> None:
         start = time.monotonic()
         call_api(node, "DELETE", "/tenants/acme")
         wait_for(lambda: not call_api(node, "GET", "/tenants")["tenants"], "the deletion", options.deadline, 0.2)
-        report(duration(f"deleting a tenant with {count:,} sessions", time.monotonic() - start))
+        report(duration(f"Deleting a tenant with {count:,} sessions", time.monotonic() - start))
         report(at_most("sessions left", count_sessions(node), 0))
         for loop, histogram in LOOPS.items():
             turns = read_buckets(node, histogram) - before[loop]
             bound_ms = 1000 * min(bound for bound in turns if turns[bound] == max(turns.values()))
-            report(Row(f"longest event-loop iteration of {loop}", f"up to {bound_ms:g} ms", "at most 50 ms", bound_ms <= 50))
+            report(Row(f"Longest event-loop iteration of {loop} during the deletion", f"up to {bound_ms:g} ms",
+                       "at most 50 ms", bound_ms <= 50))
 
 
 PARTS: dict[str, Callable[[Options, Report], None]] = {
@@ -250,6 +253,6 @@ def run(options: Options) -> int:
         require_programs(options, "baseline")
         if not shutil.which("valgrind"):
             raise UsageError("--baseline needs valgrind, which is not installed")
-    if run_parts((name, options.deadline, functools.partial(PARTS[name], options)) for name in options.only):
+    if run_parts([(name, options.deadline, functools.partial(PARTS[name], options)) for name in options.only], is_on_page=True):
         raise RunFailed(TARGET_MISSED + "see the rows that say MISSED")
     return 0

@@ -49,9 +49,9 @@ FIGURES = {
            ("durable.rate", "messages", "Durable QoS 1", "per s"),
            ("qos0.cpu", "messages", "QoS 0", "CPU"), ("durable.cpu", "messages", "Durable QoS 1", "CPU"),
            ("fleet.qos0.cpu", "fleet", "QoS 0", "CPU"), ("fleet.durable.cpu", "fleet", "Durable QoS 1", "CPU"))},
-    "connect.tcp": Figure("connect", "CONNECT + close", "ternmq: CPU us", "us"),
-    "connect.p256": Figure("connect", "TLS: CONNECT + close", "ternmq: CPU us", "us"),
-    "connect.rsa": Figure("connect", "TLS with RSA 2048: CONNECT + close", "ternmq: CPU us", "us"),
+    "connect.tcp": Figure("connect", "CONNECT + close", "ternmq: CPU µs", "us"),
+    "connect.p256": Figure("connect", "TLS: CONNECT + close", "ternmq: CPU µs", "us"),
+    "connect.rsa": Figure("connect", "TLS with RSA 2048: CONNECT + close", "ternmq: CPU µs", "us"),
     "idle.tcp": Figure("idle", "15000 idle connections", "ternmq", "KB", to_thousands),
     "idle.tls": Figure("idle", "TLS: 4000 idle connections", "ternmq", "KB", to_thousands),
     "memory.session": Figure("memory", "Durable session with one subscription", "bytes", "KB", to_thousands),
@@ -78,16 +78,9 @@ def split_cells(line: str) -> list[str]:
     return [cell.strip() for cell in re.split(r"(?<!\\)\|", line)[1:-1]]
 
 
-def remove_targets(table: list[str]) -> list[str]:
-    """Also removes the rows that only verify a run: they have exactly their target."""
-    if split_cells(table[0])[-2:] != ["target", ""]:
-        return table
-    rows = [cells for cells in map(split_cells, table[2:]) if cells[2] != cells[3]]
-    return ["| part | figure | measured |", "|---|---|---:|", *(f"| {' | '.join(cells[:3])} |" for cells in rows)]
-
-
 def extract_tables(output: str) -> str:
-    return "\n\n".join("\n".join(remove_targets(table)) for table in split_tables(output))
+    """Omits the table of targets and verdicts."""
+    return "\n\n".join("\n".join(table) for table in split_tables(output) if "target" not in split_cells(table[0]))
 
 
 def find_section(page: str, name: str) -> re.Match[str]:

@@ -1,6 +1,7 @@
-"""Markdown tables, and the table of figures and targets that a benchmark with several parts prints."""
+"""Markdown tables. A benchmark with several parts prints its figures and targets, then its tables for performance.md."""
 
 import dataclasses
+import re
 import signal
 import time
 import traceback
@@ -31,6 +32,10 @@ class Row:
     measured: str
     target: str = ""
     met: bool = True
+    cells: dict[str, str] | None = None  # on the page, by column; None: in the table `what | measured`; empty: not on the page
+
+    def with_cells(self, cells: dict[str, str]) -> "Row":
+        return dataclasses.replace(self, cells=cells)
 
 
 Report = Callable[[Row], None]
@@ -50,14 +55,30 @@ def duration(figure: str, seconds: float) -> Row:
     return Row(figure, f"{seconds:,.1f} s")
 
 
-def run_part(name: str, deadline_s: int, measure: Callable[[Report], None]) -> bool:
-    """Prints each row as soon as it is known. True if all targets are met."""
+def round_cell(cell: str) -> str:
+    return re.sub(r"^-?\d[\d,]*(\.\d+)?(?= |$)", lambda number: format_number(float(number[0].replace(",", ""))), cell)
+
+
+def print_page_tables(rows: Iterable[Row]) -> None:
+    """One table for each set of columns. Omits the rows that only verify a run: they have exactly their target."""
+    tables: dict[tuple[str, ...], list[Iterable[str]]] = {}
+    for row in rows:
+        cells = {"what": row.figure, "measured": row.measured} if row.cells is None else row.cells
+        if cells and row.measured != row.target:
+            tables.setdefault(tuple(cells), []).append(cells.values())
+    for columns, lines in tables.items():
+        print()
+        print_header(*columns)
+        for label, *values in lines:
+            print_row(label, *map(round_cell, values))
+
+
+def run_part(name: str, deadline_s: int, measure: Callable[[Report], None], rows: list[Row]) -> None:
+    """Prints each row as soon as it is known, and adds it to `rows`."""
     start = time.monotonic()
 
     def abort(number: int, frame: FrameType | None) -> None:
         raise RunFailed(f"not finished within {deadline_s} s; --deadline allows more")
-
-    rows = []
 
     def report(row: Row) -> None:
         rows.append(row)
@@ -70,14 +91,21 @@ def run_part(name: str, deadline_s: int, measure: Callable[[Report], None]) -> b
     except Exception as error:
         if not isinstance(error, RUN_ERRORS):
             traceback.print_exc()
-        report(Row("runs to its end", (str(error) or repr(error)).splitlines()[0], "yes", False))
+        reason = (str(error) or repr(error)).splitlines()[0]
+        report(Row("runs to its end", reason, "yes", False, {"not measured": name, "reason": reason}))
     finally:
         signal.alarm(0)
     log(f"{name} took {time.monotonic() - start:.0f} s")
-    return all(row.met for row in rows)
 
 
-def run_parts(parts: Iterable[Part]) -> int:
+def run_parts(parts: Iterable[Part], is_on_page: bool = False) -> int:
     """A part that fails or hangs does not stop the others. Returns the exit code."""
     print("| part | figure | measured | target | |\n|---|---|---:|---:|---|", flush=True)
-    return 0 if all([run_part(*part) for part in parts]) else 1
+    rows: list[Row] = []
+    try:
+        for part in parts:
+            run_part(*part, rows)
+    finally:  # A run that is stopped keeps its rows.
+        if is_on_page:
+            print_page_tables(rows)
+    return 0 if all(row.met for row in rows) else 1
