@@ -11,8 +11,8 @@ constexpr std::ptrdiff_t kQuestionsMax = 8;
 constexpr std::uint64_t kRestartMs = 10'000;
 // A joining node has this long to get into the serving set. SUBACKs may wait for it meanwhile (G3).
 constexpr std::uint64_t kJoinGraceMs = 4000;
-// With such a gap between two ticks, the leader's process was paused.
-constexpr std::uint64_t kStallMs = 1000;
+// Lease renewals make a quorum confirm the leader more often than this.
+constexpr std::uint64_t kConfirmationGapMs = 500;
 
 }  // namespace
 
@@ -22,7 +22,8 @@ Leader::Leader(const Options& options, const Directory& directory, NodeId self, 
       directory_(directory),
       self_(self),
       duties_(duties),
-      grantor_(options.lease, directory.nodes(), now_ms) {
+      grantor_(options.lease, directory.nodes(), now_ms),
+      stalled_from_ms_(now_ms + kConfirmationGapMs) {
   // The election has used up part of their grace, and of the deadline of G14.
   for (const auto& [id, node] : directory.nodes().all()) {
     if (node.life == Node::Life::kJoining)
@@ -77,6 +78,8 @@ void Leader::OnFarewell(NodeId node, Incarnation incarnation) {
 }
 
 void Leader::Confirmed(std::uint64_t round, raft::LogIndex committed, std::uint64_t now_ms) {
+  ExcuseStall(now_ms);
+  stalled_from_ms_ = now_ms + kConfirmationGapMs;
   committed_ = std::max(committed_, committed);
   std::vector<Waiting> confirmed;
   std::erase_if(waiting_, [&](const Waiting& waiting) {
@@ -110,16 +113,23 @@ void Leader::CountApplied() {
   all_applied_ = std::max(all_applied_, lowest);
 }
 
+// A leader that is paused or cut off from its quorum can renew no lease, so that time counts
+// against no node. It would otherwise propose all nodes as down, and commit that when the quorum
+// returns.
+void Leader::ExcuseStall(std::uint64_t now_ms) {
+  if (now_ms <= stalled_from_ms_) return;
+  grantor_.ExcuseStall(now_ms - std::exchange(stalled_from_ms_, now_ms), now_ms);
+}
+
 void Leader::Tick(std::uint64_t now_ms) {
-  const std::uint64_t gap_ms = now_ms - last_tick_ms_.value_or(now_ms);
-  last_tick_ms_ = now_ms;
-  if (gap_ms >= kStallMs) grantor_.ExcuseStall(gap_ms, now_ms);
+  ExcuseStall(now_ms);
   DeclareDown(now_ms);
   if (!serving_set_) LetGo(now_ms);
   BringUp(now_ms);
   MoveShards();
   const bool asked = std::ranges::any_of(waiting_, [](const Waiting& w) { return w.round == 0; });
-  if (!asked) return;
+  // A stall must end although no node asks for a lease.
+  if (!asked && now_ms < stalled_from_ms_) return;
   ++last_round_;
   for (Waiting& waiting : waiting_) {
     if (waiting.round == 0) waiting.round = last_round_;

@@ -112,6 +112,7 @@ class Leader {
   [[nodiscard]] bool IsExcluded(NodeId node) const {
     return serving_set_ && !serving_set_->test(PlaceOf(node));
   }
+  void ExcuseStall(std::uint64_t now_ms);
   void DeclareDown(std::uint64_t now_ms);
   void LetGo(std::uint64_t now_ms);
   void BringUp(std::uint64_t now_ms);
@@ -127,12 +128,12 @@ class Leader {
   const NodeId self_;
   Duties& duties_;
   LeaseGrantor grantor_;
+  std::uint64_t stalled_from_ms_;  // Later time is excused, until the next confirmation.
   LinkWatch links_;
   std::optional<NodeSet> serving_set_;
   Rebalancer rebalancer_{directory_};
   std::vector<Waiting> waiting_;  // by round; one a node
   std::uint64_t last_round_ = 0;
-  std::optional<std::uint64_t> last_tick_ms_;
   std::map<NodeId, Known> known_;
   raft::LogIndex applied_;  // here
   raft::LogIndex committed_;

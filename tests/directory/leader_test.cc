@@ -163,15 +163,44 @@ TEST_F(DirectoryLeader, ANewLeaderDeclaresNobodyDownEarly) {
   EXPECT_EQ(LifeOf(3), Life::kDown);
 }
 
-TEST_F(DirectoryLeader, ItsOwnPauseCountsAgainstNoNode) {
+TEST_F(DirectoryLeader, OnlyHalfASecondOfItsOwnPauseCountsAgainstANode) {
   Run(1000, all);
   now_ms += 8000;
   Run(300, {});
-  Run(1500, {NodeId(1), NodeId(2)});
+  Run(1200, {NodeId(1), NodeId(2)});
   EXPECT_EQ(LifeOf(3), Life::kUp);
-  Run(400, {NodeId(1), NodeId(2)});
+  Run(100, {NodeId(1), NodeId(2)});
   EXPECT_EQ(LifeOf(1), Life::kUp);
   EXPECT_EQ(LifeOf(2), Life::kUp);
+  EXPECT_EQ(LifeOf(3), Life::kDown);
+}
+
+TEST_F(DirectoryLeader, WithoutAQuorumItProposesNobodyAsDown) {
+  Run(1000, all);
+  for (int tick = 0; tick < 60; ++tick) {
+    now_ms += 100;
+    leader->OnQuestion(Question(NodeId(1)), now_ms);
+    leader->Tick(now_ms);
+  }
+  EXPECT_THAT(proposed, IsEmpty());
+  Run(1000, {NodeId(1)});
+  Run(3000, all);
+  for (const NodeId node : all) EXPECT_EQ(LifeOf(node.raw()), Life::kUp);
+}
+
+TEST_F(DirectoryLeader, ALeaderThatKeepsPausingStillDeclaresASilentNodeDown) {
+  Run(1000, all);
+  for (int pause = 0; pause < 4; ++pause) {
+    now_ms += 1200;
+    Run(100, {NodeId(1), NodeId(2)});
+  }
+  EXPECT_EQ(LifeOf(2), Life::kUp);
+  EXPECT_EQ(LifeOf(3), Life::kDown);
+}
+
+TEST_F(DirectoryLeader, LeasesExpireAlthoughNoNodeAsks) {
+  Run(1000, all);
+  Run(2500, {});
   EXPECT_EQ(LifeOf(3), Life::kDown);
 }
 
