@@ -268,7 +268,7 @@ void Connection::ResumeReading(PauseCause cause) {
 void Connection::CloseAfterFlush(CloseCause cause, std::uint32_t linger_ms) {
   if (closing()) return;
   WantFlush();  // The end of the turn sends the FIN.
-  cause_ = cause;
+  if (!half_closed() || cause != CloseCause::kTakenOver) cause_ = cause;
   if ((state_ & kOutputBroken) != 0) return Fail(cause);
   state_ |= kFinishing;
   finish_ = std::make_unique<Finish>(*this, linger_ms);

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <utility>
 
 #include "broker/net/licence.h"
 #include "tests/session/rig.h"
@@ -160,6 +161,23 @@ TEST_F(Pause, ADisconnectThatWaitedForTheLeaseCancelsTheWill_G6) {
   EXPECT_EQ(CountRetainedWills(), 0U);
 }
 
+TEST_F(Pause, AClientThatRetriesAnInterruptedConnectIsNotRecordedAsTakenOver) {
+  rig().HoldStore();
+  Peer& first = rig().Open();
+  first.Send(MakeConnectWithWill(0));
+  rig().Settle();
+  RevokeLease();
+  rig().Pass(seconds(21));
+  ASSERT_TRUE(first.closed());
+  GrantLease();
+  rig().Open().Send(MakeConnectWithWill(0));
+  rig().Pass(seconds(1));
+  rig().ReleaseStore();
+  EXPECT_EQ(rig().sessions().recorder().history().Find("w").refusal.value().why,
+            "the node had no serving lease");
+  EXPECT_EQ(rig().counters().taken_over.Value(), 0U);
+}
+
 TEST_F(Pause, AConnectThatWasAbandonedWithoutALeaseTakesNothingOverAndHasNoWill) {
   Peer& live = ConnectWithWill(0);
   RevokeLease();
@@ -172,6 +190,7 @@ TEST_F(Pause, AConnectThatWasAbandonedWithoutALeaseTakesNothingOverAndHasNoWill)
   rig().Pass(seconds(1));
   EXPECT_FALSE(live.closed());
   EXPECT_EQ(CountWills(), 0U);
+  EXPECT_EQ(rig().net_counters().closed[std::to_underlying(net::CloseCause::kNoLease)].Value(), 1U);
 }
 
 TEST_F(Pause, AScriptThatPublishedAndLeftWithoutALeaseIsStillRead) {

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "broker/session/client.h"
 #include "tests/session/rig.h"
@@ -122,6 +123,15 @@ TEST_F(WillTest, ALateAcknowledgementSendsNothingToWhoWasSentAway) {
   watcher_.Publish("t", "b", QoS::k1);
   peer.Acknowledge(got);
   EXPECT_EQ(rig_.counters().sent[1].Value(), 1u);
+}
+
+TEST_F(WillTest, AClientThatWasSentAwayAndReturnsAtOnceIsNotRecordedAsTakenOver) {
+  SentAway();
+  rig_.Connect("w");
+  EXPECT_EQ(Wills(), 1u);
+  EXPECT_EQ(rig_.sessions().recorder().history().Find("w").disconnect.value().why, "drained");
+  EXPECT_EQ(rig_.counters().taken_over.Value(), 0u);
+  EXPECT_EQ(rig_.net_counters().closed[std::to_underlying(net::CloseCause::kShutdown)].Value(), 1u);
 }
 
 TEST_F(WillTest, ADurableSessionThatWasSentAwayCountsAsOffline_G9) {

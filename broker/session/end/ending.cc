@@ -82,7 +82,10 @@ void Ending::Close(Reason reason, std::string_view why, CloseCause cause, const 
     connection.ReadArrivedInput();
   }
   if (client_.phase >= Phase::kEnding) return;
-  if (!connection.closing()) {
+  // A client that the broker has disconnected often returns before its old connection is closed.
+  const bool has_ended =
+      cause == CloseCause::kTakenOver ? connection.output_ended() : connection.closing();
+  if (!has_ended) {
     SetReason(reason, why, rule);
     SendDisconnect();
   }

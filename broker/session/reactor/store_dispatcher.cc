@@ -27,7 +27,9 @@ void StoreDispatcher::OnClaimed(ConnectionHandle connection, const ClaimAnswer& 
 void StoreDispatcher::OnTakenOver(ConnectionHandle connection) {
   Client* const client = sessions_.Find(connection);
   if (client == nullptr) return;
-  if (!client->is_own_bridge) sessions_.counters().taken_over.Add();
+  if (!client->is_own_bridge && !client->connection.half_closed()) {
+    sessions_.counters().taken_over.Add();
+  }
   client->ending().Close(Reason::kSessionTakenOver,
                          "another client connected with the same client identifier [MQTT-3.1.4-3]",
                          net::CloseCause::kTakenOver);
