@@ -159,11 +159,12 @@ void AddClusterMetrics(Metrics& metrics, const replica::ClusterEnvironment& node
       "Shards with a voting replica on a down node, or with fewer voting replicas "
       "than the replication factor although the cluster has more nodes. A node that "
       "cannot store snapshots reports at least the number of those replicas.",
-      {}, [&placement, &loops] {
+      {}, [&placement, &loops, &quorum] {
         std::int64_t stalled = 0;
         for (const auto& loop : loops.all())
           stalled += loop->cluster()->transfers().received().stalled.Value();
-        return static_cast<double>(std::max(placement.under_replicated().Value(), stalled));
+        return static_cast<double>(std::max(
+            {placement.under_replicated().Value(), stalled, quorum.GetStatus().under_replicated}));
       });
   metrics.AddGauge("ternmq_replication_factor", "Replicas per shard that the cluster aims for.", {},
                    placement.replication_factor());

@@ -330,9 +330,7 @@ TEST_F(ClusterProblems, ARestartBetweenTwoSamplesIsRemembered) {
   Row(2).mutable_report()->set_uptime_s(100);
   EXPECT_THAT(CheckAfter(0), IsEmpty());
   Row(2).mutable_report()->set_uptime_s(2);
-  CheckAfter(5);
-  Row(2).mutable_report()->set_uptime_s(7);
-  EXPECT_THAT(CheckAfter(5), IsEmpty());
+  EXPECT_THAT(CheckAfter(5), IsEmpty()) << "it is up again";
   EXPECT_THAT(NameProblems(Read().resolved()), ElementsAre("critical node_down c"));
 }
 

@@ -89,6 +89,7 @@ class LostQuorum(OwnBrokerTest):
         self.assertEqual([survivor.metric("ternmq_nodes", state=state) for state in ("up", "down")], [1, 2])
         self.assertEqual([survivor.metric("ternmq_peer_reachable", peer=name) for name in names], [0, 0])
         self.assertEqual(survivor.metric("ternmq_quorum_lost"), 1)
+        self.assertEqual(survivor.metric("ternmq_under_replicated_shards"), SMALL["cluster.shards"])
         return problem
 
     def test_it_is_reported_and_ends_when_a_node_returns(self):

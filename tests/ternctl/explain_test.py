@@ -436,7 +436,8 @@ class LostHistory(unittest.TestCase):
                 nodes[1].kill()
                 answer = ask(nodes[0], "GET", "/explain/message?topic=a")[1]
                 self.assertIn("tern-1", [missing["node"] for missing in answer["missing"]])
-                self.assertIn("partial", answer["summary"])
+                self.assertRegex(answer["summary"], "^The answer is partial")
+                self.assertNotIn("No subscription matches", answer["summary"])
             finally:
                 nodes[2].process.send_signal(signal.SIGCONT)
 

@@ -15,8 +15,8 @@ namespace {
 namespace v1 = ternmq::admin::v1;
 using google::protobuf::util::TimeUtil;
 
-constexpr std::string_view kPartialAnswer =
-    " The answer is partial: a node or a shard's leader did not respond.";
+constexpr const char* kPartialAnswer =
+    "The answer is partial: a node or a shard's leader did not respond. ";
 
 std::string FormatSeconds(const google::protobuf::Timestamp& time) {
   return TimeUtil::ToString(TimeUtil::SecondsToTimestamp(time.seconds()));
@@ -27,7 +27,9 @@ std::string DescribeLastEnds(const v1::ClientReport& client) {
   std::string text;
   if (client.has_last_disconnect()) {
     const v1::ConnectionEnd& end = client.last_disconnect();
-    text += " It last left at " + FormatSeconds(end.time()) + ": " + end.detail() + ".";
+    text +=
+        client.state() == "connected" ? " Its previous connection ended at " : " It last left at ";
+    text += FormatSeconds(end.time()) + ": " + end.detail() + ".";
     if (client.state() == "absent" && end.session_expiry_s() != 0 &&
         end.time().seconds() + end.session_expiry_s() <= TimeUtil::GetCurrentTime().seconds()) {
       text += " Its session has expired: the expiry interval was " +
@@ -170,7 +172,11 @@ std::string DescribeAllSubscribers(const v1::ExplainMessageResponse& response,
       parts.push_back((kind == "sink" ? "kept for " : "kept in ") +
                       CountNoun(static_cast<std::uint64_t>(count), kind));
   }
-  if (parts.empty()) return "No subscription matches the topic." + DescribeNearestMiss(response);
+  if (parts.empty()) {
+    return (response.missing().empty() ? "No subscription matches the topic."
+                                       : "The others have no matching subscription.") +
+           DescribeNearestMiss(response);
+  }
   std::string text = "It would be " + parts.front();
   for (std::size_t i = 1; i < parts.size(); ++i) {
     text += (i + 1 == parts.size() ? " and " : ", ") + parts[i];
@@ -200,8 +206,7 @@ std::string SummarizeMessage(const v1::ExplainMessageResponse& response,
            (response.has_subscriber() ? DescribeSubscriber(response)
                                       : DescribeAllSubscribers(response, dropped_outside_tenant));
   }
-  if (!response.missing().empty()) text += kPartialAnswer;
-  return text;
+  return response.missing().empty() ? text : kPartialAnswer + text;
 }
 
 std::string SummarizeClient(const v1::ExplainClientResponse& response) {
@@ -237,8 +242,7 @@ std::string SummarizeClient(const v1::ExplainClientResponse& response) {
     if (!last.topic().empty()) text += " with the topic " + last.topic();
     text += " was last dropped at " + FormatSeconds(last.time()) + " (" + last.reason() + ").";
   }
-  if (!response.missing().empty()) text += kPartialAnswer;
-  return text;
+  return response.missing().empty() ? text : kPartialAnswer + text;
 }
 
 }  // namespace tern::admin

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <ranges>
 #include <utility>
 
 #include "cluster/peer/channel.h"
@@ -169,7 +170,14 @@ QuorumStatus QuorumWatch::GetStatus() const {
     status.problem += has_lease || rejection.empty() ? kQuorumAdvice : ". Cause: " + rejection;
     break;
   }
-  if (!status.lost) status.wrongly_up = status.wrongly_alive = 0;
+  if (!status.lost) {
+    status.wrongly_up = status.wrongly_alive = 0;
+    return status;
+  }
+  status.under_replicated =
+      std::ranges::count_if(members.voters | std::views::drop(1), [&](const auto& voters) {
+        return std::ranges::find_first_of(voters, status.unreachable) != voters.end();
+      });
   return status;
 }
 

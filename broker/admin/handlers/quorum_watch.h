@@ -27,6 +27,7 @@ struct QuorumStatus {
   std::vector<std::string> unreachable;  // likewise
   std::int64_t wrongly_up = 0;           // if `lost`: unreachable, but up in the directory
   std::int64_t wrongly_alive = 0;        // likewise, up or joining
+  std::int64_t under_replicated = 0;     // if `lost`: shards with an unreachable voter
 };
 
 class QuorumWatch {

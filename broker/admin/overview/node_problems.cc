@@ -119,7 +119,7 @@ void CheckBridges(const NodeFacts& facts, v1::NodeFindings& findings) {
     }
     const bool is_blocked = bridge.state() == "blocked";
     if (bridge.state() == "connected" || bridge.state() == "standby") continue;
-    // An arbiter or a drained node leaves its bridges to the others.
+    // An arbiter, a drained node and a node without a lease leave their bridges to the others.
     if (is_blocked && bridge.last_error().starts_with("this node is ")) continue;
     const std::string text = is_blocked ? " is blocked on node " + facts.node : " is disconnected";
     *findings.add_items() =

@@ -145,7 +145,8 @@ ProblemCheck ProblemDetector::CheckCluster(const v1::GetOverviewResponse& overvi
         row.report().uptime_s() < uptime->second) {
       check.findings.push_back(
           {MakeProblem(row.duty() == "draining" ? problem::kDrainedNodeDown : problem::kNodeDown,
-                       row.node(), "node " + row.node() + " was down, and has started again")});
+                       row.node(), "node " + row.node() + " was down, and has started again"),
+           /*grace_s=*/0, /*is_over=*/true});
     }
     if (row.state() == "down" && row.replicas() != 0) {
       replica_grace_s = std::min(replica_grace_s, has_run ? 0 : kStartSeconds);

@@ -40,10 +40,10 @@ void ProblemLog::Update(ProblemCheck check, std::int64_t now_s) {
   for (Item& entry : entries_) {
     entry.mutable_since()->set_seconds(std::min(entry.since().seconds(), now_s));
   }
-  for (auto& [item, grace_s] : check.findings) {
+  for (auto& [item, grace_s, is_over] : check.findings) {
     const auto known = before.find(MakeKey(item));
     const std::int64_t since_s = known == before.end() ? now_s : std::min(known->second, now_s);
-    found_since_s_.emplace(MakeKey(item), since_s);
+    if (!is_over) found_since_s_.emplace(MakeKey(item), since_s);
     Item* entry = FindEntry(item, since_s, now_s);
     const bool is_current = entry != nullptr && !entry->has_until();
     if (!is_current && now_s - since_s < grace_s) continue;

@@ -18,6 +18,7 @@ struct ProblemCheck {
   struct Finding {
     ternmq::admin::v1::ProblemItem item;
     std::int64_t grace_s = 0;  // listed only after it has lasted this long
+    bool is_over = false;      // It came and went between two checks.
   };
   std::vector<Finding> findings;
   // Whether the check could not have found that problem. It then stays as it was.
