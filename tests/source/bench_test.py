@@ -148,7 +148,7 @@ class All(unittest.TestCase):
                          "\n    tools/bench hook --seconds 5\n\n| case | s |\n|---|---:|\n| first | 1 |\n\n")
         self.assertNotIn(page.NOT_MEASURED, self.read(page.PAGE))
         self.assertIn("<!--qos0.rate1-->2,300,000<!--/--> | <!--qos0.rate3-->(not measured)<!--/-->", self.read("README.md"))
-        for quote in ("<!--qos0.cpu3-->1.3 us<", "<!--durable.cpu3-->12 us<", "<!--capacity.3-->250,000<"):
+        for quote in ("<!--qos0.cpu3-->1.3 µs<", "<!--durable.cpu3-->12 µs<", "<!--capacity.3-->250,000<"):
             self.assertIn(quote, self.read("deploy/docs/sizing.md"))
         self.assertIn(">2,350,000<", self.read("deploy/docs/performance-rate.svg"))
         (log_file,) = (self.top / "build/bench").iterdir()

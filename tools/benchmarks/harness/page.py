@@ -42,16 +42,16 @@ def calculate_capacity(busiest_share: float) -> Figure:
 
 
 FIGURES = {
-    **{f"{key}{nodes}": Figure(section, row, f"{setup} {column}", "us" if column == "CPU" else "")
+    **{f"{key}{nodes}": Figure(section, row, f"{setup} {column}", "µs" if column == "CPU" else "")
        for nodes, setup in ((1, "one node"), (3, "three nodes"))
        for key, section, row, column in (
            ("qos0.rate", "messages", "QoS 0", "per s"), ("qos1.rate", "messages", "QoS 1", "per s"),
            ("durable.rate", "messages", "Durable QoS 1", "per s"),
            ("qos0.cpu", "messages", "QoS 0", "CPU"), ("durable.cpu", "messages", "Durable QoS 1", "CPU"),
            ("fleet.qos0.cpu", "fleet", "QoS 0", "CPU"), ("fleet.durable.cpu", "fleet", "Durable QoS 1", "CPU"))},
-    "connect.tcp": Figure("connect", "CONNECT + close", "ternmq: CPU µs", "us"),
-    "connect.p256": Figure("connect", "TLS: CONNECT + close", "ternmq: CPU µs", "us"),
-    "connect.rsa": Figure("connect", "TLS with RSA 2048: CONNECT + close", "ternmq: CPU µs", "us"),
+    "connect.tcp": Figure("connect", "CONNECT + close", "ternmq: CPU µs", "µs"),
+    "connect.p256": Figure("connect", "TLS: CONNECT + close", "ternmq: CPU µs", "µs"),
+    "connect.rsa": Figure("connect", "TLS with RSA 2048: CONNECT + close", "ternmq: CPU µs", "µs"),
     "idle.tcp": Figure("idle", "15000 idle connections", "ternmq", "KB", to_thousands),
     "idle.tls": Figure("idle", "TLS: 4000 idle connections", "ternmq", "KB", to_thousands),
     "memory.session": Figure("memory", "Durable session with one subscription", "bytes", "KB", to_thousands),
