@@ -235,6 +235,7 @@ void Reactor::OnTimer(Timer& timer, std::uint64_t now_ms) {
 void Reactor::DismissAll() {
   const std::int64_t count = counters_.connections.Value();
   if (count == 0) return;
+  dismissed_ms_ = now_ms();
   log::Warn("still no serving lease; disconnecting clients so that they can move to another node",
             {{"reactor", id()}, {"connections", count}});
   for (const Slot& slot : slots_) {

@@ -69,6 +69,8 @@ class Reactor final : public Loop, private TimerOwner {
   // Home thread: this turn read no connection for want of a lease, so a peer's silence means
   // nothing.
   [[nodiscard]] bool input_suspended() const noexcept { return suspended_since_ms_.has_value(); }
+  // Home thread: when it last dismissed its connections. They are closed only under the next lease.
+  [[nodiscard]] std::uint64_t dismissed_ms() const noexcept { return dismissed_ms_; }
 
   // Home thread: takes a connected, opened pipe over and asks `factory` for its handler. `facts`
   // (null for a plain connection): what its layers learnt. Null when refused; all is closed then.
@@ -156,6 +158,7 @@ class Reactor final : public Loop, private TimerOwner {
   Timer freeze_timer_{*this};
   bool frozen_ = false;
   std::optional<std::uint64_t> suspended_since_ms_;
+  std::uint64_t dismissed_ms_ = 0;
   alignas(64) std::atomic<std::uint32_t> load_{0};
 };
 

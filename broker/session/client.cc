@@ -119,6 +119,7 @@ bool Client::MustWait(const mqtt::Frame& frame) {
 void Client::BeginServing(const ClaimAnswer& answer) {
   phase = Phase::kConnected;
   is_accepted = true;
+  opened_s = static_cast<std::uint32_t>(sessions.now_ms() / 1000);
   is_durable = answer.durable;
   id_hash = HashClientId(id);
   sessions.counters().connected.Add();

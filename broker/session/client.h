@@ -107,7 +107,7 @@ class Client final : public net::Handler {
   std::uint32_t id_hash = 0;
 
   std::uint32_t merge_place = 0;  // for Fanout
-  const std::uint32_t opened_s;   // in the loop's time
+  std::uint32_t opened_s;         // in the loop's time; from CONNACK on, the time of that
   const std::uint16_t listener_index;
   Phase phase = Phase::kNew;
   bool is_claimed : 1 = false;   // The store knows the connection, and must be told of its end.

@@ -3,11 +3,13 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <utility>
 
 #include "broker/net/licence.h"
+#include "broker/session/client.h"
 #include "tests/session/rig.h"
 
 namespace tern::session {
@@ -147,6 +149,26 @@ TEST_F(Pause, AClientThatIsDisconnectedForALostLeaseHasItsWillPublished_G6) {
   GrantLease();
   rig().Pass(seconds(6));
   EXPECT_EQ(CountRetainedWills(), 1U);
+}
+
+TEST_F(Pause, TheRecordedTimesOfAnOutageAreThoseThatTheClientSaw) {
+  Peer& peer = ConnectWithWill(0);
+  const std::uint64_t lost_ms = rig().sessions().now_ms();
+  RevokeLease();
+  rig().Pass(seconds(40));
+  peer.Close();
+  rig().Open().Send(MakeConnectWithWill(0));
+  rig().Pass(seconds(4));
+  GrantLease();
+  rig().Pass(seconds(1));
+  const auto end = rig().sessions().recorder().history().Find("w").disconnect.value();
+  EXPECT_EQ(end.why, "the node had no serving lease");
+  EXPECT_NEAR(static_cast<double>(end.at_ms - lost_ms), 21'000, 1500);
+  const auto& clients = rig().sessions().clients();
+  const auto returned = std::ranges::find_if(
+      clients, [](const auto& client) { return client != nullptr && client->client_id() == "w"; });
+  ASSERT_NE(returned, clients.end());
+  EXPECT_GT((*returned)->opened_ms(), lost_ms + 43'000);
 }
 
 TEST_F(Pause, ADisconnectThatWaitedForTheLeaseCancelsTheWill_G6) {

@@ -255,15 +255,17 @@ void Ending::EmitHookEvent() {
 void Ending::Record(CloseCause cause) {
   Recorder& recorder = client_.sessions.recorder();
   client_.sessions.counters().disconnected[static_cast<std::size_t>(reason_)].Add();
-  ConnectionEnd end{client_.sessions.now_ms(),
-                    Classify(),
-                    std::string(why_),
-                    rule_,
-                    {},
-                    client_.connection.peer(),
-                    reason_,
-                    by_client_,
-                    client_.listener_index};
+  const bool was_dismissed = cause == CloseCause::kNoLease && client_.connection.half_closed();
+  ConnectionEnd end{
+      was_dismissed ? client_.sessions.reactor().dismissed_ms() : client_.sessions.now_ms(),
+      Classify(),
+      std::string(why_),
+      rule_,
+      {},
+      client_.connection.peer(),
+      reason_,
+      by_client_,
+      client_.listener_index};
   if (client_.subject != nullptr) {
     end.user_name = client_.subject->identity().user_name;
   } else if (client_.handshake() != nullptr) {
