@@ -86,6 +86,7 @@ class LostQuorum(OwnBrokerTest):
         self.assertNotIn("force-new-cluster", survivor.log(), "the node cannot know that it is not merely cut off")
         self.assert_done(run_ternctl(survivor, "cluster", "leave", names[0]), 1, problem)
         self.assert_done(run_ternctl(survivor, "health"), 1, problem)
+        self.assert_done(run_ternctl(survivor, "explain", "--client", "c"), 1, "Client c (state unknown)")
         self.assertEqual([survivor.metric("ternmq_nodes", state=state) for state in ("up", "down")], [1, 2])
         self.assertEqual([survivor.metric("ternmq_peer_reachable", peer=name) for name in names], [0, 0])
         self.assertEqual(survivor.metric("ternmq_quorum_lost"), 1)

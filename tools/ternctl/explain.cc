@@ -50,22 +50,23 @@ std::string DescribeConnectionEnd(const Json& end) {
   return FormatEventTime(end) + ", " + end.value("detail", "") + " (" + facts + ")";
 }
 
-std::string FormatClientHeading(const std::string& role, const Json& client) {
+std::string FormatClientHeading(const std::string& role, const Json& client, bool is_partial) {
   const std::string id = client.value("client_id", "");
   const std::string user = client.value("user_name", "");
   if (id.empty()) return "\nUser " + Printable(user) + "\n";
   std::string state = client.value("state", "");
   if (state == "absent") {
     const bool is_elsewhere = !client.value("found_in", Json::array()).empty();
-    state = is_elsewhere ? "not in this tenant" : "not connected, no durable session";
+    state = is_partial ? "state unknown" : "not connected, no durable session";
+    if (is_elsewhere) state = "not in this tenant";
   }
   if (client.contains("connection")) state += " to " + client["connection"].value("node", "");
   if (!user.empty()) state = "user " + user + "; " + state;
   return "\n" + role + " " + Printable(id + " (" + state + ")") + "\n";
 }
 
-std::string FormatClientReport(const std::string& role, const Json& client) {
-  std::string text = FormatClientHeading(role, client);
+std::string FormatClientReport(const std::string& role, const Json& client, const Json& answer) {
+  std::string text = FormatClientHeading(role, client, !answer.at("missing").empty());
   if (client.contains("may_publish")) {
     text += FormatLabelledLine("Publish", client["may_publish"].value("detail", ""));
     text += FormatLabelledLine("Read", client["may_read"].value("detail", ""));
@@ -133,7 +134,7 @@ std::vector<std::string> GetNearMissCells(const Json& miss) {
 
 std::string FormatClientExplanation(const Json& answer) {
   const Json& client = answer.at("client");
-  return FormatClientReport("Client", client) +
+  return FormatClientReport("Client", client, answer) +
          FormatSection("Latest dropped messages", {"TIME", "DIRECTION", "REASON", "COUNT", "TOPIC"},
                        client.at("drops"), &GetDropCells);
 }
@@ -143,11 +144,12 @@ std::string FormatMessageExplanation(const Json& answer) {
   bool is_refused = !answer.value("refusal", "").empty();
   if (answer.contains("publisher")) {
     const Json& publisher = answer["publisher"];
-    text += FormatClientReport("Publisher", publisher);
+    text += FormatClientReport("Publisher", publisher, answer);
     is_refused =
         is_refused || !publisher.value("may_publish", Json::object()).value("allowed", true);
   }
-  if (answer.contains("subscriber")) text += FormatClientReport("Subscriber", answer["subscriber"]);
+  if (answer.contains("subscriber"))
+    text += FormatClientReport("Subscriber", answer["subscriber"], answer);
   const std::string condition = is_refused ? ", if it were accepted" : "";
   const Json& recipients = answer.at("recipients");
   text +=
