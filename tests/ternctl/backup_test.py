@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
@@ -646,27 +647,29 @@ class Backup(OwnBrokerTest):
         self.assertEqual(self.export(cluster.nodes[1]), saved)
 
     def test_a_deposed_leader_exports_nothing(self):
-        nodes = self.enterContext(Cluster(3, {"cluster.shards": 1})).nodes
-
         def find_leader(among):
             return wait_for(lambda: next((node for node in among if node.metric("ternmq_store_leader")), None), "a leader", 60, 0.05)
 
         def is_refused(path):
             """The call waits in a paused leader's socket. It may still run before that learns of its successor."""
-            wait_for(lambda: all(ask(node, "GET", path)[0] == 200 for node in nodes), "an export on every node", 60, 0.1)
-            leader = find_leader(nodes)
-            others = [node for node in nodes if node is not leader]
-            with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            # Each attempt has a new cluster, because a resumed leader reports that it leads until its links are back.
+            with Cluster(3, {"cluster.shards": 1}) as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
+                nodes = cluster.nodes
+                self.fill(nodes[0], 1)
+                wait_for(lambda: all(ask(node, "GET", path)[0] == 200 for node in nodes), "an export on every node", 60, 0.1)
+                leader = find_leader(nodes)
+                others = [node for node in nodes if node is not leader]
                 leader.pause()
                 call = pool.submit(ask, others[0], "GET", path)
+                # A call that is refused within its first second is repeated on the successor, which would hide the refusal.
+                time.sleep(1.1)
                 find_leader(others)
                 leader.process.send_signal(signal.SIGCONT)
                 status, answer, _ = call.result()
             return status == 503 and "has no leader" in answer["message"]
 
-        self.fill(nodes[0], 1)
         for path in ("/export/shards/0", "/export/sessions/d0"):
-            self.assertTrue(any(is_refused(path) for _ in range(10)), path)
+            self.assertTrue(any(is_refused(path) for _ in range(20)), path)
 
     def test_compressed_files_and_pipes(self):
         old = self.start()
