@@ -215,12 +215,17 @@ def explain_takeover_will(d):
 @explains("Delayed will of a session that ends first", is_final=True)
 def explain_delayed_will(d):
     def is_due(message):
-        if not message.payload.endswith(":will") or not message.payload.startswith(d.step.get("client", "") + ":"):
+        if not message.payload.endswith(":will"):
             return False
-        origin = d.script["steps"][int(message.payload.split(":")[1]) - 1]
+        owner, number = message.payload.split(":")[:2]
+        origin = d.script["steps"][int(number) - 1]
         delay = origin["will"].get("properties", {}).get("will_delay_interval", 0)
-        starts_clean = d.step["do"] == "connect" and not d.step.get("resume")
-        return delay > (0 if starts_clean else origin.get("properties", {}).get("session_expiry_interval", 0))
+        # No barrier waits for a will, so it may arrive some steps after the one that ended its connection.
+        endings = [step for step in d.script["steps"][int(number):d.number - 1]
+                   if step["do"] in ("drop", "connect") or step.get("with_will")]
+        own = [step for step in (*endings, d.step) if step.get("client") == owner]
+        starts_clean = any(step["do"] == "connect" and not step.get("resume") for step in own)
+        return bool(own) and delay > (0 if starts_clean else origin.get("properties", {}).get("session_expiry_interval", 0))
 
     d.drop(d.extra, Message, is_due)
 

@@ -86,6 +86,14 @@ class Verdicts(unittest.TestCase):
                        "will": {"properties": {"will_delay_interval": delay}}}
             self.assertEqual(bool(find_kind([will], [], step, earlier=[connect])), differs)
 
+    def test_a_will_of_an_ended_session_may_arrive_during_a_later_step(self):
+        will = FIRST._replace(payload="c1:1:will")
+        for expiry, action, differs in ((0, "drop", False), (LONG_S, "drop", True),
+                                        (0, "disconnect", True), (0, "subscribe", True)):
+            connect = {"do": "connect", "client": "c1", "properties": {"session_expiry_interval": expiry},
+                       "will": {"properties": {"will_delay_interval": LONG_S}}}
+            self.assertEqual(bool(find_kind([], [will], client="c3", earlier=[connect, {"do": action, "client": "c1"}])), differs)
+
     def test_a_closed_connection_excuses_only_its_own_will(self):
         step, closed = {**PUBLISH, "client": "c1"}, Answer("closed", 0x95)
         for payload, answers, differs in (("c1:1:will", [closed], False), ("c2:1:will", [closed], True), ("c1:1:will", [], True)):
