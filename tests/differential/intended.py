@@ -220,12 +220,18 @@ def explain_delayed_will(d):
         owner, number = message.payload.split(":")[:2]
         origin = d.script["steps"][int(number) - 1]
         delay = origin["will"].get("properties", {}).get("will_delay_interval", 0)
+        outlasts_session = delay > origin.get("properties", {}).get("session_expiry_interval", 0)
         # No barrier waits for a will, so it may arrive some steps after the one that ended its connection.
-        endings = [step for step in d.script["steps"][int(number):d.number - 1]
-                   if step["do"] in ("drop", "connect") or step.get("with_will")]
-        own = [step for step in (*endings, d.step) if step.get("client") == owner]
-        starts_clean = any(step["do"] == "connect" and not step.get("resume") for step in own)
-        return bool(own) and delay > (0 if starts_clean else origin.get("properties", {}).get("session_expiry_interval", 0))
+        has_ended = d.step.get("client") == owner
+        for step in (*d.script["steps"][int(number):d.number - 1], d.step):
+            if step.get("client") != owner:
+                continue
+            if step["do"] == "connect":
+                return outlasts_session if step.get("resume") else delay > 0
+            if step["do"] == "disconnect" and not step.get("with_will"):
+                return False
+            has_ended |= step["do"] in ("drop", "disconnect")
+        return has_ended and outlasts_session
 
     d.drop(d.extra, Message, is_due)
 

@@ -88,11 +88,14 @@ class Verdicts(unittest.TestCase):
 
     def test_a_will_of_an_ended_session_may_arrive_during_a_later_step(self):
         will = FIRST._replace(payload="c1:1:will")
-        for expiry, action, differs in ((0, "drop", False), (LONG_S, "drop", True),
-                                        (0, "disconnect", True), (0, "subscribe", True)):
-            connect = {"do": "connect", "client": "c1", "properties": {"session_expiry_interval": expiry},
+        drop, leave, subscribe, clean = ({"do": do, "client": "c1"} for do in ("drop", "disconnect", "subscribe", "connect"))
+        resume = {**clean, "resume": True}
+        for expiry, steps, differs in ((0, [drop], False), (0, [{**leave, "with_will": True}], False),
+                                       (LONG_S, [drop, clean], False), (LONG_S, [drop], True), (0, [subscribe], True),
+                                       (0, [leave], True), (0, [leave, clean], True), (LONG_S, [drop, resume, clean], True)):
+            connect = {**clean, "properties": {"session_expiry_interval": expiry},
                        "will": {"properties": {"will_delay_interval": LONG_S}}}
-            self.assertEqual(bool(find_kind([], [will], client="c3", earlier=[connect, {"do": action, "client": "c1"}])), differs)
+            self.assertEqual(bool(find_kind([], [will], client="c3", earlier=[connect, *steps])), differs, steps)
 
     def test_a_closed_connection_excuses_only_its_own_will(self):
         step, closed = {**PUBLISH, "client": "c1"}, Answer("closed", 0x95)
