@@ -65,13 +65,11 @@ struct SlotPick {
   static constexpr std::uint32_t kEverybody = UINT32_MAX;
   // Set in `member` when the ordinal counts the members that are not connected.
   static constexpr std::uint32_t kOffline = 1U << 31;
-  // For a catch-all: another destination has a member of this group who gets the message.
-  static constexpr std::uint32_t kSomebodyElse = UINT32_MAX - 1;
 
   routing::Slot slot;
   std::uint32_t member = kEverybody;
 
-  [[nodiscard]] bool shared() const noexcept { return member < kSomebodyElse; }
+  [[nodiscard]] bool shared() const noexcept { return member != kEverybody; }
 };
 
 [[nodiscard]] inline std::uint32_t HashClientId(std::string_view client_id) noexcept {
@@ -235,10 +233,12 @@ class Store {
   virtual void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) = 0;
 
   // Hands a message to the durable subscribers of `slots` in one shard. Answered with OnPublished
-  // when `ticket.number` is not 0 and the message is safe.
+  // when `ticket.number` is not 0 and the message is safe. A catch-all also reaches the shared
+  // groups that the match has missed, except for the `skipped` ones, each named "share/filter".
   virtual void Publish(routing::Destination shard, const mqtt::MessageView& message,
                        const SharedBytes& shared_payload, const Origin& origin,
-                       std::span<const SlotPick> slots, routing::Stamp stamp, Ticket ticket) = 0;
+                       std::span<const SlotPick> slots, std::span<const std::string> skipped,
+                       routing::Stamp stamp, Ticket ticket) = 0;
 
   // QoS 2 of a durable publisher: remembers the identifier and passes the message on, once, to
   // everybody (retained store included). Answered with OnPublished.

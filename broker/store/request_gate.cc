@@ -116,8 +116,7 @@ std::vector<std::string> RequestGate::NameGroups(const request::Publish& publish
   std::vector<std::string> groups;
   groups.reserve(publish.slots.size());
   for (const session::SlotPick& pick : publish.slots) {
-    const bool is_group = pick.member != session::SlotPick::kEverybody;
-    groups.push_back(is_group ? index_.GroupAt(pick.slot, publish.stamp) : std::string());
+    groups.push_back(pick.shared() ? index_.GroupAt(pick.slot, publish.stamp) : std::string());
   }
   return groups;
 }
@@ -127,7 +126,7 @@ void RequestGate::Rematch(request::Publish& publish, std::span<const std::string
   publish.slots.clear();
   for (std::size_t at = 0; at < before.size(); ++at) {
     const std::string_view group = groups[at];
-    if (before[at].member == session::SlotPick::kEverybody) publish.slots.push_back(before[at]);
+    if (!before[at].shared()) publish.slots.push_back(before[at]);
     if (group.empty()) continue;
     const std::size_t slash = group.find('/');
     index_.Look(group.substr(0, slash), group.substr(slash + 1),
@@ -148,9 +147,14 @@ void RequestGate::AddMissedGroups(request::Publish& publish) {
   const std::uint32_t shard = session::SectionOf(publish.to);
   for (const routing::MatchedSlot& matched : matches_.slots()) {
     const auto names_group = [&matched](const session::SlotPick& pick) {
-      return pick.member != session::SlotPick::kEverybody && pick.slot == matched.slot();
+      return pick.shared() && pick.slot == matched.slot();
     };
     if (!matched.shared() || std::ranges::any_of(publish.slots, names_group)) continue;
+    if (publish.recipients != nullptr &&
+        std::ranges::contains(publish.recipients->skipped,
+                              index_.GroupAt(matched.slot(), index_.Now()))) {
+      continue;
+    }
     for (const routing::SharedDestination& members : matched.group()) {
       if (members.destination.kind() != routing::Destination::Kind::kShard) continue;
       // The match has made no request for a shard that was not routed yet. Its parent passes on.

@@ -12,13 +12,6 @@
 #include "cluster/life/admission.h"
 
 namespace tern::replica {
-namespace {
-
-bool IsForEverybody(const session::SlotPick& pick) {
-  return pick.member == session::SlotPick::kEverybody;
-}
-
-}  // namespace
 
 RequestRouter::RequestRouter(Store& store, NodeContext& node, ShardLinks& links, EventSink& clients)
     : store_(store),
@@ -186,7 +179,8 @@ bool RequestRouter::Prepare(std::uint32_t /*shard*/, request::ReadRetainedFloor&
 
 bool RequestRouter::Prepare(std::uint32_t shard, request::Publish& request) const {
   if (shard == kToPeers) return true;
-  if (session::IsCatchAll(request.to) || !std::ranges::all_of(request.slots, IsForEverybody))
+  if (session::IsCatchAll(request.to) ||
+      std::ranges::any_of(request.slots, &session::SlotPick::shared))
     NameRecipients(request);
   return true;
 }
@@ -195,12 +189,11 @@ bool RequestRouter::Prepare(std::uint32_t shard, request::Publish& request) cons
 void RequestRouter::NameRecipients(request::Publish& publish) const {
   Recipients recipients = publish.recipients != nullptr ? *publish.recipients : Recipients();
   recipients.every_group = session::IsCatchAll(publish.to);
-  recipients.plain = std::ranges::any_of(publish.slots, IsForEverybody);
+  recipients.plain = !std::ranges::all_of(publish.slots, &session::SlotPick::shared);
   for (const session::SlotPick& pick : publish.slots) {
-    if (IsForEverybody(pick)) continue;
+    if (!pick.shared()) continue;
     std::string name = node_.index.GroupAt(pick.slot, publish.stamp);
-    if (!name.empty())
-      (pick.shared() ? recipients.groups : recipients.skipped).push_back(std::move(name));
+    if (!name.empty()) recipients.groups.push_back(std::move(name));
   }
   publish.recipients = std::make_shared<const Recipients>(std::move(recipients));
 }

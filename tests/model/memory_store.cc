@@ -386,7 +386,8 @@ void MemoryStore::SetMembersConnected(Client& client, bool connected) {
 
 void MemoryStore::Publish(routing::Destination shard, const mqtt::MessageView& message,
                           const SharedBytes& shared_payload, const session::Origin& origin,
-                          std::span<const session::SlotPick> slots, routing::Stamp stamp,
+                          std::span<const session::SlotPick> slots,
+                          std::span<const std::string> /*skipped*/, routing::Stamp stamp,
                           session::Ticket ticket) {
   TERN_CHECK(shard == kSelf, "a message reaches the shard that it is for");
   session::Publication publication(message, shared_payload, origin, environment_.frames);

@@ -71,8 +71,8 @@ class MemoryStore final : public session::Store, public session::Subscribers {
   void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) override;
   void Publish(routing::Destination shard, const mqtt::MessageView& message,
                const SharedBytes& shared_payload, const session::Origin& origin,
-               std::span<const session::SlotPick> slots, routing::Stamp stamp,
-               session::Ticket ticket) override;
+               std::span<const session::SlotPick> slots, std::span<const std::string> skipped,
+               routing::Stamp stamp, session::Ticket ticket) override;
   void ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
                    const mqtt::MessageView& message, const SharedBytes& shared_payload,
                    session::Ticket ticket) override;

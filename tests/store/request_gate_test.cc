@@ -9,12 +9,13 @@
 #include <vector>
 
 #include "broker/routing/slot_numbers.h"
+#include "broker/session/route/publisher.h"
 #include "broker/store/protocol/backlog.h"
 
 namespace tern::replica {
 namespace {
 
-// Describes each request as "kind" or as "shard: plain, picked group, -group picked elsewhere".
+// Describes each request as "kind" or as "shard: plain, picked group, -skipped group".
 class RecordingStore final : public RequestSink {
  public:
   explicit RecordingStore(const routing::Index& index) : index_(index) {}
@@ -30,12 +31,10 @@ class RecordingStore final : public RequestSink {
     const bool is_node = publish.to.kind() == routing::Destination::Kind::kNode;
     std::string call = is_node ? "node:" : std::to_string(session::SectionOf(publish.to)) + ":";
     for (const session::SlotPick& pick : publish.slots) {
-      if (pick.member == session::SlotPick::kEverybody) {
-        call += " plain";
-      } else {
-        call += (pick.shared() ? " " : " -") + index_.GroupAt(pick.slot, publish.stamp);
-      }
+      call += " " + (pick.shared() ? index_.GroupAt(pick.slot, publish.stamp) : "plain");
     }
+    if (publish.recipients == nullptr) return call;
+    for (const std::string& group : publish.recipients->skipped) call += " -" + group;
     return call;
   }
   static std::string Describe(const request::Claim&) { return "claim"; }
@@ -48,6 +47,7 @@ class RecordingStore final : public RequestSink {
   static std::string Describe(const request::Received&) { return "received"; }
   static std::string Describe(const request::SetRetained&) { return "retain"; }
   static std::string Describe(const request::ScanRetained&) { return "scan"; }
+  static std::string Describe(const request::Append&) { return "append"; }
   static std::string Describe(const auto&) { return "other"; }
 
   const routing::Index& index_;
@@ -83,7 +83,7 @@ class RequestGateTest : public testing::Test, public RequestSink {
   void PublishToCatchAll(std::uint32_t shard, const std::vector<session::SlotPick>& picks,
                          routing::Stamp stamp, std::uint64_t ticket = 1) {
     Publish(session::DestinationOf(shard, session::SectionName::kCatchAll), message_, {}, {kSender},
-            picks, stamp, {kSender, ticket});
+            picks, {}, stamp, {kSender, ticket});
   }
   // From now on requests wait behind this publish.
   void Block() { PublishToCatchAll(1, {AddFilter(1)}, index_.Now()); }
@@ -139,7 +139,7 @@ TEST_F(RequestGateTest, AcknowledgementsAndMessagesForNodesAreNotHeld) {
   Block();
   Received(kSender, 1);
   Finished(kSender, 1);
-  Publish(routing::Destination::Node(1), message_, {}, {kSender}, {}, index_.Now(), {});
+  Publish(routing::Destination::Node(1), message_, {}, {kSender}, {}, {}, index_.Now(), {});
   EXPECT_THAT(store_.calls, testing::ElementsAre("received", "finished", "node:"));
 }
 
@@ -228,6 +228,97 @@ TEST_F(RequestGateTest, AHeldMessageFindsItsGroupAfterTheSlotWasReused_G1) {
   LearnRoutes();
   RunTurn();
   EXPECT_THAT(store_.calls, testing::ElementsAre("1: g/t"));
+}
+
+// A reactor's publisher in front of the gate. Only the routes of shard 3 are unknown.
+class GatedPublisherTest : public RequestGateTest, public session::Subscribers {
+ public:
+  [[nodiscard]] const streams::CatalogSource* GetCatalog() const override { return &catalog_; }
+  void Deliver(session::Publication&, std::span<const session::SlotPick>, routing::Stamp) override {
+    ADD_FAILURE() << "the reactor has no subscriber";
+  }
+
+ protected:
+  GatedPublisherTest() {
+    for (const std::uint32_t shard : {1U, 2U}) EXPECT_TRUE(routes_.BecomeLeader(shard, 1, 0));
+    publisher_.Wire(*this, *this);
+    message_.qos = mqtt::QoS::k1;
+  }
+
+  // The queue reads a stream that keeps the topic "t".
+  void Define(streams::Queue queue) {
+    queue.id = 2;
+    queue.stream = 1;
+    catalog_.Publish({.streams = {{1, {.id = 1, .name = "s", .filters = {"#"}}}},
+                      .queues = {{2, std::move(queue)}}});
+  }
+  void PublishMessage() {
+    const session::Origin origin{kSender};
+    session::Publication publication(message_, {}, origin, frames_);
+    publisher_.Publish(publication, {kSender, 1});
+  }
+  // Returns what the shards get once the routes of shard 3 have brought a member of "$share/g/t".
+  std::vector<std::string> LearnGroup() {
+    EXPECT_TRUE(routes_.BecomeLeader(3, 1, 0));
+    SetMembers(3, 1, 1);
+    RunTurn();
+    return store_.calls;
+  }
+
+  streams::CatalogSource catalog_{4};
+  session::Outbox outbox_;
+  session::Counters counters_;
+  mqtt::FrameBuilder frames_;
+  session::Publisher publisher_{routing::Destination::Reactor(0),
+                                index_,
+                                routing::SharedStrategy::kRoundRobin,
+                                1,
+                                outbox_,
+                                counters_};
+};
+
+TEST_F(GatedPublisherTest, AGroupWithAMemberPickedElsewhereGetsNoSecondCopy_G2) {
+  SetMembers(1, 1, 1);
+  PublishMessage();
+  SetMembers(1, 0, 0);
+  EXPECT_THAT(LearnGroup(), testing::UnorderedElementsAre("1: g/t", "3: plain -g/t"));
+}
+
+TEST_F(GatedPublisherTest, AMissedGroupGetsNoCopyOfItsQueuesJob_G11) {
+  Define({.name = "g", .filter = "t"});
+  PublishMessage();
+  EXPECT_THAT(LearnGroup(), testing::ElementsAre("3: plain -g/t", "append"));
+}
+
+TEST_F(GatedPublisherTest, AShardWithUnknownRoutesIsToldWhichGroupsAQueueReplaces_G11) {
+  Define({.name = "g", .filter = "t"});
+  PublishMessage();
+  for (const std::uint64_t now_ms : {0UL, RequestGate::kRouteWaitMs}) RunTurn(now_ms);
+  EXPECT_THAT(store_.calls, testing::ElementsAre("3: plain -g/t", "append"));
+}
+
+TEST_F(GatedPublisherTest, AQueueCreatedAfterThePublishLeavesTheGroupItsCopy_G1) {
+  PublishMessage();
+  Define({.name = "g", .filter = "t"});
+  EXPECT_THAT(LearnGroup(), testing::ElementsAre("3: plain g/t"));
+}
+
+TEST_F(GatedPublisherTest, AQueueThatHasNotStartedLeavesTheGroupItsCopy_G1) {
+  Define({.name = "g", .filter = "t", .starts_at_latest = true});
+  PublishMessage();
+  EXPECT_THAT(LearnGroup(), testing::ElementsAre("3: plain g/t", "append"));
+}
+
+TEST_F(GatedPublisherTest, AQueueWithAnotherFilterLeavesTheGroupItsCopy_G1) {
+  Define({.name = "g", .filter = "+"});
+  PublishMessage();
+  EXPECT_THAT(LearnGroup(), testing::ElementsAre("3: plain g/t -g/+", "append"));
+}
+
+TEST_F(GatedPublisherTest, ASinkLeavesTheGroupItsCopy_G1) {
+  Define({.name = "g", .filter = "t", .is_sink = true});
+  PublishMessage();
+  EXPECT_THAT(LearnGroup(), testing::ElementsAre("3: plain g/t", "append"));
 }
 
 }  // namespace

@@ -398,25 +398,28 @@ std::size_t Publisher::CountFilters() const {
       }));
 }
 
-void Publisher::TellGroups(Target& catch_all) const {
+// The queues must come from the catalog that decides on the append. With a newer one, a group could
+// be skipped for a queue that does not get the message (G11).
+[[gnu::noinline]] std::span<const std::string> Publisher::ListSkippedGroups(
+    const Target& catch_all, const mqtt::MessageView& message) {
+  skipped_groups_ = streams_.ListReplacedGroups(message.topic, message.qos);
   for (const routing::MatchedSlot& matched : found_.slots()) {
-    if (!matched.shared()) continue;
-    const bool asked = std::ranges::any_of(
-        catch_all.slots, [&matched](const SlotPick& pick) { return pick.slot == matched.slot(); });
-    if (!asked) catch_all.slots.push_back({matched.slot(), SlotPick::kSomebodyElse});
+    if (!matched.shared() ||
+        std::ranges::contains(catch_all.slots, matched.slot(), &SlotPick::slot))
+      continue;
+    std::string name = index_.GroupAt(matched.slot(), stamp_);
+    if (!name.empty() && !std::ranges::contains(skipped_groups_, name))
+      skipped_groups_.push_back(std::move(name));
   }
+  return skipped_groups_;
 }
 
-[[gnu::noinline]] bool Publisher::SendElsewhere(Publication& publication, Target& target,
+[[gnu::noinline]] bool Publisher::SendElsewhere(Publication& publication, const Target& target,
                                                 Ticket ticket, bool is_unconfirmed) {
   const mqtt::MessageView& message = publication.message();
   const SharedBytes none;
   const SharedBytes& payload =
       message.payload.size() > mqtt::kInlinePayloadMax ? publication.shared_payload() : none;
-  if (target.destination.kind() == routing::Destination::Kind::kShard &&
-      IsCatchAll(target.destination)) {
-    TellGroups(target);
-  }
   if (IsHandedOff(target.destination, message.qos, ticket)) {
     if (!outbox_.Append(target.destination, message, payload, publication.origin(), target.slots,
                         index_.Now())) {
@@ -427,14 +430,18 @@ void Publisher::TellGroups(Target& catch_all) const {
   Origin origin = publication.origin();
   origin.is_unconfirmed = is_unconfirmed;
   origin.routed_shards = routed_shards_;
-  store_->Publish(target.destination, message, payload, origin, target.slots, stamp_, ticket);
+  std::span<const std::string> skipped;
+  if (IsCatchAll(target.destination)) [[unlikely]]
+    skipped = ListSkippedGroups(target, message);
+  store_->Publish(target.destination, message, payload, origin, target.slots, skipped, stamp_,
+                  ticket);
   return ticket.number != 0;
 }
 
 Publisher::Outcome Publisher::HandOver(Publication& publication, Ticket ticket) {
   Outcome outcome{0, true};
   const Target* own = nullptr;
-  for (Target& target : std::span(targets_).first(used_)) {
+  for (const Target& target : std::span(targets_).first(used_)) {
     if (target.destination == self_) {
       own = &target;
     } else if (SendElsewhere(publication, target, ticket)) {

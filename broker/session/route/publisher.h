@@ -152,8 +152,9 @@ class Publisher {
   template <typename Counts>
   void CollectMember(const routing::MatchedSlot& matched, const Publication& publication,
                      const Counts& counts);
-  // Who is asked for all that is not known here is told which groups are.
-  void TellGroups(Target& catch_all) const;
+  // The groups that a catch-all must leave out: another destination or a queue gets their copy.
+  [[nodiscard]] std::span<const std::string> ListSkippedGroups(const Target& catch_all,
+                                                               const mqtt::MessageView& message);
   [[nodiscard]] bool IsIn(const Share& share, routing::Destination destination) const;
   [[nodiscard]] bool Reaches(routing::Destination destination) const;
   // Another section of the store, seen from one.
@@ -166,7 +167,7 @@ class Publisher {
   void Add(routing::Destination destination, SlotPick slot);
   Outcome HandOver(Publication& publication, Ticket ticket);
   // Returns whether an answer will come.
-  bool SendElsewhere(Publication& publication, Target& target, Ticket ticket,
+  bool SendElsewhere(Publication& publication, const Target& target, Ticket ticket,
                      bool is_unconfirmed = false);
   void TellMatched(const Publication& publication);
 
@@ -191,6 +192,7 @@ class Publisher {
   std::string client_id_;
   std::size_t template_picks_ = 0;  // among the slots of the current message's targets
   std::vector<routing::SharedDestination> members_;
+  std::vector<std::string> skipped_groups_;
   std::vector<Target> targets_;  // the first `used_` are of the current message
   std::size_t used_ = 0;
   std::vector<std::size_t> set_positions_;  // in targets_, by shard

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/mqtt/topic.h"
 #include "broker/streams/subscription.h"
 
 namespace tern::session {
@@ -66,6 +67,21 @@ bool StreamRouter::ReplacesGroup(routing::Slot group, routing::Stamp stamp) {
            return target.key.id == queue->stream &&
                   catalog_->HasStarted(*queue, target.key.partition);
          });
+}
+
+std::vector<std::string> StreamRouter::ListReplacedGroups(std::string_view topic, mqtt::QoS qos) {
+  std::vector<std::string> groups;
+  if (!Match(topic, qos)) return groups;
+  for (const Target& target : targets_) {
+    for (const streams::Id id : catalog_->ListConsumers(target.key.id)) {
+      const streams::Queue& queue = *catalog_->FindQueue(id);
+      if (!queue.is_sink && catalog_->HasStarted(queue, target.key.partition) &&
+          mqtt::Matches(queue.filter, topic)) {
+        groups.push_back(queue.name + '/' + queue.filter);
+      }
+    }
+  }
+  return groups;
 }
 
 std::uint32_t StreamRouter::Append(Publication& publication, const auth::Names& publisher,

@@ -37,6 +37,8 @@ class StreamRouter {
   // Why a client may not publish this. kTenantFull: its tenant has used up its share of a stream.
   [[nodiscard]] std::optional<DropReason> Check(std::string_view topic, mqtt::QoS qos);
   [[nodiscard]] bool HasFullGlobalStream(std::string_view topic);
+  // "share/filter" of each group whose queue gets the message, even if the index lacks the group.
+  [[nodiscard]] std::vector<std::string> ListReplacedGroups(std::string_view topic, mqtt::QoS qos);
   // Returns whether a stream keeps the message. The next two functions are about that message.
   [[nodiscard]] bool Match(std::string_view topic, mqtt::QoS qos);
   // Whether a queue gets it in place of this shared group.

@@ -126,7 +126,8 @@ void OutboxPublisher::Submit(Request&& request) {
 
 void OutboxPublisher::Publish(routing::Destination to, const mqtt::MessageView& message,
                               const SharedBytes& shared_payload, const session::Origin& origin,
-                              std::span<const session::SlotPick> slots, routing::Stamp stamp,
+                              std::span<const session::SlotPick> slots,
+                              std::span<const std::string> skipped, routing::Stamp stamp,
                               session::Ticket ticket) {
   const bool is_item = publication_ != nullptr && &publication_->message() == &message;
   PrefetchAppend(context_.output.requests);
@@ -141,6 +142,7 @@ void OutboxPublisher::Publish(routing::Destination to, const mqtt::MessageView& 
       publish.ticket.number == 0
           ? Waiter()
           : context_.waiters.Get(static_cast<std::uint32_t>(publish.ticket.number));
+  if (!skipped.empty()) publish.recipients = SkipGroups(skipped);
   if (waiter.outbox != nullptr) {
     const Source source = waiter.outbox->SourceOf(waiter.item);
     publish.number = {source.number, source.oldest, source.id};
@@ -148,6 +150,7 @@ void OutboxPublisher::Publish(routing::Destination to, const mqtt::MessageView& 
     if (publish.to.kind() == routing::Destination::Kind::kShard &&
         session::IsCatchAll(publish.to)) {
       Recipients recipients{.skipped = context_.earlier_picks.NamesOf(source)};
+      recipients.skipped.append_range(skipped);
       for (const ShardOutbox::Item::Pick& pick : waiter.outbox->ItemOf(waiter.item).picks) {
         recipients.skipped.push_back(pick.group);
       }

@@ -26,8 +26,8 @@ class OutboxPublisher final : public RequestSink {
   // From the shard's Publisher: a message for another shard or node.
   void Publish(routing::Destination to, const mqtt::MessageView& message,
                const SharedBytes& shared_payload, const session::Origin& origin,
-               std::span<const session::SlotPick> slots, routing::Stamp stamp,
-               session::Ticket ticket) override;
+               std::span<const session::SlotPick> slots, std::span<const std::string> skipped,
+               routing::Stamp stamp, session::Ticket ticket) override;
   // From the same: an append to a stream.
   void Submit(Request&& request) override;
   [[nodiscard]] const streams::CatalogSource* GetCatalog() const override {

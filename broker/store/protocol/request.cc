@@ -1,8 +1,13 @@
 #include "broker/store/protocol/request.h"
 
+#include <ranges>
 #include <utility>
 
 namespace tern::replica {
+
+std::shared_ptr<const Recipients> SkipGroups(std::span<const std::string> skipped) {
+  return std::make_shared<const Recipients>(Recipients{.skipped = {std::from_range, skipped}});
+}
 
 const session::MessageRef* FindMessage(const Request& request) {
   if (const auto* const publish = std::get_if<request::Publish>(&request)) return &publish->message;

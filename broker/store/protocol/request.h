@@ -29,9 +29,11 @@ struct RequestNumber {
 struct Recipients {
   std::vector<std::string> groups = {};   // one member of each
   bool every_group = false;               // and of all other groups with members in the shard,
-  std::vector<std::string> skipped = {};  // except these, which have a member elsewhere
+  std::vector<std::string> skipped = {};  // except these, served elsewhere or by a queue
   bool plain = true;                      // the subscribers that share nothing
 };
+
+[[nodiscard]] std::shared_ptr<const Recipients> SkipGroups(std::span<const std::string> skipped);
 
 // session::Store documents those that come from a reactor. One with kMayOvertake need not follow
 // the publishes that RequestGate holds.
@@ -203,14 +205,16 @@ class RequestSink : public session::Store {
   }
   void Publish(routing::Destination to, const mqtt::MessageView& message,
                const SharedBytes& shared_payload, const session::Origin& origin,
-               std::span<const session::SlotPick> slots, routing::Stamp stamp,
-               session::Ticket ticket) override {
+               std::span<const session::SlotPick> slots, std::span<const std::string> skipped,
+               routing::Stamp stamp, session::Ticket ticket) override {
     Submit(request::Publish{to,
                             stamp,
                             session::MessageRef(message, shared_payload),
                             origin,
                             {slots.begin(), slots.end()},
-                            ticket});
+                            ticket,
+                            {},
+                            skipped.empty() ? nullptr : SkipGroups(skipped)});
   }
   void ReceiveQos2(const session::Origin& origin, std::uint16_t packet_id,
                    const mqtt::MessageView& message, const SharedBytes& shared_payload,

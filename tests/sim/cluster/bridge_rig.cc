@@ -67,9 +67,10 @@ void BridgeStoreLink::Unsubscribe(net::ConnectionHandle connection,
 
 void BridgeStoreLink::Publish(routing::Destination shard, const tern::mqtt::MessageView& message,
                               const SharedBytes& shared_payload, const session::Origin& origin,
-                              std::span<const session::SlotPick> slots, routing::Stamp stamp,
+                              std::span<const session::SlotPick> slots,
+                              std::span<const std::string> skipped, routing::Stamp stamp,
                               session::Ticket ticket) {
-  StoreLink::Publish(shard, message, shared_payload, origin, slots, stamp, ticket);
+  StoreLink::Publish(shard, message, shared_payload, origin, slots, skipped, stamp, ticket);
   if (fault_ != Fault::kBridgeAcksEarly || ticket.connection != bridge_) return;
   reactor_.PostCall([this, ticket] { sessions_->events().OnPublished(ticket, true); });
 }

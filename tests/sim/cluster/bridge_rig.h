@@ -71,8 +71,8 @@ class BridgeStoreLink final : public replica::StoreLink {
   void Unsubscribe(net::ConnectionHandle connection, std::vector<std::string> filters) override;
   void Publish(routing::Destination shard, const tern::mqtt::MessageView& message,
                const SharedBytes& shared_payload, const session::Origin& origin,
-               std::span<const session::SlotPick> slots, routing::Stamp stamp,
-               session::Ticket ticket) override;
+               std::span<const session::SlotPick> slots, std::span<const std::string> skipped,
+               routing::Stamp stamp, session::Ticket ticket) override;
   void ReleaseQos2(net::ConnectionHandle connection, std::uint16_t packet_id) override;
 
  private:

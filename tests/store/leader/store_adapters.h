@@ -23,7 +23,7 @@ class RequestAdapter final : public RequestSink, public session::Subscribers {
     const bool is_large = message.payload.size() > mqtt::kInlinePayloadMax;
     Publish(session::DestinationOf(0, session::SectionName::kSelf), message,
             is_large ? publication.shared_payload() : SharedBytes(), publication.origin(), slots,
-            stamp, {});
+            {}, stamp, {});
   }
 
  private:
