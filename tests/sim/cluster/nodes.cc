@@ -72,7 +72,7 @@ Nodes::~Nodes() {
 
 void Nodes::Step() {
   ++steps_;
-  now_ += 1 + rng_.Below(options_.step_max);
+  now_ += 1 + rng_.Below(is_emptying_queue_ ? options_.step_max / 4 : options_.step_max);
   mqtt::SetVirtualTime(now_);
   net_.SetTime(now_);
   for (std::size_t place = 0; place < hosts_.size(); ++place) Turn(place);

@@ -28,17 +28,17 @@ void Play::Drain(Micros quiet) {
   const Micros end = now_ + kDrainTime;
   Micros look_at = now_;
   for (std::uint64_t step = 0; step < kDrainSteps && now_ < end; ++step) {
+    is_emptying_queue_ = now_ > end - kDrainTime + kShortDrainTime && now_ - last_news <= kSecond;
     Step();
     // Nothing is left to do but to wait: time may fly.
     if ((step % 64 != 0 && now_ < look_at) || !AllIdle()) continue;
     if (now_ - last_news > quiet) {
+      is_emptying_queue_ = false;
       Tell(Kind::kDrained, "run");
       return Show();
     }
-    // A client that only receives looks idle. Skipping time between its messages would use up the
-    // deadline for a long queue.
-    const bool is_long_drain = now_ > end - kDrainTime + kShortDrainTime;
-    if (!is_long_drain || now_ - last_news > kSecond) now_ += 50 * kMillisecond;
+    // A client that only receives looks idle.
+    if (!is_emptying_queue_) now_ += 50 * kMillisecond;
     look_at = now_ + 30 * kMillisecond;
   }
   std::string waiting = "the broker never came to rest:";

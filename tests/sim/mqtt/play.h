@@ -36,6 +36,9 @@ class Play : public Stage {
   Micros now_ = 0;
   std::uint64_t steps_ = 0;
   std::uint64_t crashes_ = 0;
+  // A long drain still delivers messages. Time then passes slowly, so that the deadline catches a
+  // broker that waits for timers, and not one whose queue needs many round trips.
+  bool is_emptying_queue_ = false;
 
  private:
   [[nodiscard]] bool AllIdle() const;
