@@ -1,5 +1,6 @@
 #include "broker/store/leader/outbox_publisher.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -150,9 +151,11 @@ void OutboxPublisher::Publish(routing::Destination to, const mqtt::MessageView& 
     if (publish.to.kind() == routing::Destination::Kind::kShard &&
         session::IsCatchAll(publish.to)) {
       Recipients recipients{.skipped = context_.earlier_picks.NamesOf(source)};
-      recipients.skipped.append_range(skipped);
       for (const ShardOutbox::Item::Pick& pick : waiter.outbox->ItemOf(waiter.item).picks) {
         recipients.skipped.push_back(pick.group);
+      }
+      for (const std::string& group : skipped) {
+        if (!std::ranges::contains(recipients.skipped, group)) recipients.skipped.push_back(group);
       }
       publish.recipients = std::make_shared<const Recipients>(std::move(recipients));
     }
