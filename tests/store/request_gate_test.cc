@@ -8,9 +8,11 @@
 #include <variant>
 #include <vector>
 
+#include "broker/mqtt/topic.h"
 #include "broker/routing/slot_numbers.h"
 #include "broker/session/route/publisher.h"
 #include "broker/store/protocol/backlog.h"
+#include "broker/tenancy/names.h"
 
 namespace tern::replica {
 namespace {
@@ -245,11 +247,11 @@ class GatedPublisherTest : public RequestGateTest, public session::Subscribers {
     message_.qos = mqtt::QoS::k1;
   }
 
-  // The queue reads a stream that keeps the topic "t".
+  // The queue reads a stream that keeps the message's topic.
   void Define(streams::Queue queue) {
     queue.id = 2;
     queue.stream = 1;
-    catalog_.Publish({.streams = {{1, {.id = 1, .name = "s", .filters = {"#"}}}},
+    catalog_.Publish({.streams = {{1, {.id = 1, .name = "s", .filters = {"#", "$tenant/#"}}}},
                       .queues = {{2, std::move(queue)}}});
   }
   void PublishMessage() {
@@ -307,6 +309,26 @@ TEST_F(GatedPublisherTest, AQueueThatHasNotStartedLeavesTheGroupItsCopy_G1) {
   Define({.name = "g", .filter = "t", .starts_at_latest = true});
   PublishMessage();
   EXPECT_THAT(LearnGroup(), testing::ElementsAre("3: plain g/t", "append"));
+}
+
+TEST_F(GatedPublisherTest, AQueueThatHasStartedAtTheLatestRecordReplacesTheGroup_G11) {
+  Define({.name = "g", .filter = "t", .starts_at_latest = true});
+  catalog_.Get()->flags().at({2, 0}).is_set = true;
+  PublishMessage();
+  EXPECT_THAT(LearnGroup(), testing::ElementsAre("3: plain -g/t", "append"));
+}
+
+TEST_F(GatedPublisherTest, ATenantsQueueReplacesTheGroupThatItsClientsJoin_G11) {
+  const std::string topic = tenancy::QualifyTopic("acme", "t");
+  const std::string subscription = tenancy::QualifySubscription("acme", "$share/g/t");
+  const auto group = mqtt::ParseShared(subscription).value();
+  message_.topic = topic;
+  Define({.name = tenancy::QualifyStream("acme", "g"), .filter = topic});
+  PublishMessage();
+  EXPECT_TRUE(routes_.BecomeLeader(3, 1, 0));
+  index_.Apply(routing::Change::Shared(group.share_name, group.filter, MakeShard(3), 1, 1));
+  RunTurn();
+  EXPECT_THAT(store_.calls, testing::ElementsAre("3: plain -acme:g/$tenant/acme/t", "append"));
 }
 
 TEST_F(GatedPublisherTest, AQueueWithAnotherFilterLeavesTheGroupItsCopy_G1) {

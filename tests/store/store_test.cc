@@ -103,6 +103,10 @@ class SectionStore final : public TestedStore {
   void Restart() { lone_.Restart(); }
   [[nodiscard]] ShardLeader& leader() { return lone_.leader(); }
   [[nodiscard]] routing::Index& index() { return node_.index; }
+  void Define(streams::Definitions definitions) {
+    shared_.catalog_source.Publish(std::move(definitions));
+    node_.catalog = shared_.catalog_source.Get();
+  }
   [[nodiscard]] std::size_t OutboxItems() const { return lone_.state().outbox().items().size(); }
 
   OtherSection other;
@@ -355,6 +359,22 @@ TEST_F(Sections, ACatchAllSkipsTheGroupsThatArePicked_G2) {
   ASSERT_EQ(store_.other.published.size(), 2U);
   EXPECT_EQ(store_.other.published[0].recipients.skipped, std::vector<std::string>{"g/t"});
   EXPECT_EQ(store_.other.published[1].recipients.groups, std::vector<std::string>{"g/t"});
+}
+
+TEST_F(Sections, ACatchAllSkipsAnUnknownGroupWhoseQueueGetsTheMessage_G11) {
+  store_.index().Apply(
+      routing::Change::Add("#", session::DestinationOf(0, session::SectionName::kCatchAll)));
+  store_.Define(
+      {.streams = {{1, {.id = 1, .name = "s", .first_shard = kSection, .filters = {"t"}}}},
+       .queues = {{2, {.id = 2, .name = "g", .stream = 1, .filter = "t"}}}});
+  const auto publisher = rig_.Claim(Client("p"), {.expiry_s = 100});
+  mqtt::MessageView message;
+  message.topic = "t";
+  message.qos = QoS::k2;
+  rig_.store().ReceiveQos2({publisher, 0}, 5, message, {}, {publisher, 9});
+  store_.Settle();
+  ASSERT_EQ(store_.other.published.size(), 1U);
+  EXPECT_EQ(store_.other.published[0].recipients.skipped, std::vector<std::string>{"g/t"});
 }
 
 // A node may lead before others have told it what their clients want.
