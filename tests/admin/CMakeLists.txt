@@ -16,6 +16,7 @@ tern_test(admin
     forwarding_test.cc
     jwt_authenticator_test.cc
     local_request_test.cc
+    loop_time_test.cc
     metrics_test.cc
     openapi_test.cc
     overview_test.cc

@@ -1,10 +1,9 @@
 // Connected clients: on the reactors, with what the store knows of durable sessions.
-#include <google/protobuf/util/time_util.h>
-
 #include <utility>
 
 #include "broker/admin/calls/ask_shards.h"
 #include "broker/admin/calls/list_search.h"
+#include "broker/admin/calls/loop_time.h"
 #include "broker/admin/calls/node_calls.h"
 #include "broker/admin/calls/node_pages.h"
 #include "broker/admin/calls/page.h"
@@ -172,17 +171,13 @@ Outcome GetClient(const Cluster& cluster, const v1::GetClientRequest& request, v
 }  // namespace
 
 void WriteClientRow(const NodeCalls& node, const ClientFacts& facts, v1::Client& client) {
-  using google::protobuf::util::TimeUtil;
   client.set_client_id(facts.client_id);
   client.set_user_name(facts.user_name);
   client.set_address(facts.peer);
   client.set_listener(facts.listener);
   client.set_protocol(std::string(mqtt::Name(facts.version)));
   client.set_tls(std::string(facts.tls));
-  const auto since =
-      std::chrono::system_clock::now() - std::chrono::milliseconds(facts.connected_ms);
-  *client.mutable_connected_at() = TimeUtil::SecondsToTimestamp(
-      std::chrono::duration_cast<std::chrono::seconds>(since.time_since_epoch()).count());
+  client.mutable_connected_at()->set_seconds(ToTimestamp(facts.opened_ms).seconds());
   client.set_idle_s(Seconds(facts.idle_ms));
   client.set_keep_alive_s(facts.keep_alive_s);
   client.set_session_expiry_s(facts.session_expiry_s);

@@ -3,12 +3,12 @@
 #include <google/protobuf/util/time_util.h>
 
 #include <algorithm>
-#include <chrono>
 #include <set>
 #include <utility>
 
 #include "broker/admin/calls/ask.h"
 #include "broker/admin/calls/ask_shards.h"
+#include "broker/admin/calls/loop_time.h"
 #include "broker/admin/calls/row_writers.h"
 #include "broker/admin/explain/match_result.h"
 #include "broker/admin/explain/refusal.h"
@@ -30,13 +30,6 @@ using google::protobuf::util::TimeUtil;
 constexpr int kReportedDropsMax = 20;
 constexpr std::size_t kNamesakesMax = 10;
 
-google::protobuf::Timestamp ToTimestamp(std::uint64_t loop_ms, const net::Loop& loop) {
-  const auto age = std::chrono::milliseconds(loop.now_ms() - std::min(loop_ms, loop.now_ms()));
-  const auto time = (std::chrono::system_clock::now() - age).time_since_epoch();
-  return TimeUtil::MillisecondsToTimestamp(
-      std::chrono::duration_cast<std::chrono::milliseconds>(time).count());
-}
-
 // The network layer names its causes by the codes of the log.
 std::string DescribeEnd(const std::string& why) {
   if (why == ToString(net::CloseCause::kPeerClosed))
@@ -50,9 +43,9 @@ std::string DescribeEnd(const std::string& why) {
 }
 
 // `node`: empty unless the connection was on this node.
-void WriteConnectionEnd(const session::ConnectionEnd& end, const net::Loop& loop,
-                        const std::string& node, v1::ConnectionEnd& message) {
-  *message.mutable_time() = ToTimestamp(end.at_ms, loop);
+void WriteConnectionEnd(const session::ConnectionEnd& end, const std::string& node,
+                        v1::ConnectionEnd& message) {
+  *message.mutable_time() = ToTimestamp(end.at_ms);
   message.set_cause(std::string(session::GetReasonName(end.cause)));
   message.set_detail(DescribeEnd(end.why));
   if (end.reason != mqtt::Reason::kUnspecifiedError) {
@@ -66,18 +59,18 @@ void WriteConnectionEnd(const session::ConnectionEnd& end, const net::Loop& loop
   message.set_session_expiry_s(end.session_expiry_s);
 }
 
-void WriteHistory(const session::ClientHistory::Record& record, const net::Loop& loop,
-                  const std::string& node, v1::ClientReport& report) {
+void WriteHistory(const session::ClientHistory::Record& record, const std::string& node,
+                  v1::ClientReport& report) {
   if (record.disconnect) {
-    WriteConnectionEnd(*record.disconnect, loop, node, *report.mutable_last_disconnect());
+    WriteConnectionEnd(*record.disconnect, node, *report.mutable_last_disconnect());
   }
   if (record.refusal) {
-    WriteConnectionEnd(*record.refusal, loop, node, *report.mutable_last_refusal());
+    WriteConnectionEnd(*record.refusal, node, *report.mutable_last_refusal());
     report.mutable_last_refusal()->set_cause("refused");
   }
   for (const session::DroppedMessages& dropped : record.drops) {
     v1::DroppedMessages& row = *report.add_drops();
-    *row.mutable_time() = ToTimestamp(dropped.at_ms, loop);
+    *row.mutable_time() = ToTimestamp(dropped.at_ms);
     row.set_direction(dropped.direction == session::Direction::kToClient ? "to_client"
                                                                          : "from_client");
     row.set_reason(std::string(ToString(dropped.reason)));
@@ -127,7 +120,7 @@ StoreInspection InspectSession(NodeCalls& node, const v1::InspectClientRequest& 
   StoreInspection found{{}, store.store().ConnectionOf(request.client_id())};
   found.response.set_leads(shard.leads());
   v1::ClientReport& report = *found.response.mutable_report();
-  WriteHistory(shard.history().Find(request.client_id()), store.loop(), {}, report);
+  WriteHistory(shard.history().Find(request.client_id()), {}, report);
   const replica::SessionRecord* const record =
       shard.leads() ? shard.FindSession(request.client_id()) : nullptr;
   if (record == nullptr) return found;
@@ -161,7 +154,7 @@ v1::InspectClientResponse InspectConnection(NodeCalls& node, session::Sessions& 
   };
   const session::ClientHistory::Record history =
       sessions.recorder().history().Find(request.client_id());
-  WriteHistory(history, sessions.reactor(), node.name(), report);
+  WriteHistory(history, node.name(), report);
   if (history.disconnect) {
     add_listener(history.disconnect->listener,
                  TimeUtil::TimestampToMilliseconds(report.last_disconnect().time()));

@@ -1,10 +1,10 @@
 #include "broker/admin/sinks/sink_report.h"
 
 #include <array>
-#include <chrono>
 #include <functional>
 
 #include "broker/admin/calls/ask_shards.h"
+#include "broker/admin/calls/loop_time.h"
 #include "broker/admin/streams/stream_status.h"
 
 namespace tern::admin {
@@ -19,10 +19,8 @@ void ShowWriterState(const sink::PartitionState& state, v1::SinkPartition& row) 
   row.set_stuck(state.is_stuck);
   if (state.last_error.empty()) return;
   row.set_last_error(state.last_error);
-  const auto age = std::chrono::steady_clock::now().time_since_epoch() -
-                   std::chrono::milliseconds(state.last_error_ms);
   row.mutable_last_error_time()->set_seconds(
-      (std::chrono::system_clock::now() - age).time_since_epoch() / std::chrono::seconds(1));
+      ToTimestamp(static_cast<std::uint64_t>(state.last_error_ms)).seconds());
 }
 
 Outcome ReportSinks(replica::ShardLoops& store, const sink::Sinks& sinks,

@@ -32,7 +32,7 @@ std::optional<ClientFacts> GetFacts(const Client& client) {
   if (connection.facts() != nullptr) facts.tls = connection.facts()->tls_version;
   facts.version = client.terms.version;
   const std::uint64_t now_ms = client.sessions.now_ms();
-  facts.connected_ms = now_ms - std::min(now_ms, client.opened_ms());
+  facts.opened_ms = client.opened_ms();
   facts.idle_ms = now_ms - std::min(now_ms, connection.last_read_ms());
   facts.session_expiry_s = client.terms.session_expiry_s;
   facts.keep_alive_s = client.terms.keep_alive_s;

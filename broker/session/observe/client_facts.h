@@ -42,8 +42,8 @@ struct ClientFacts {
   std::string listener;   // what the configuration calls its kind
   std::string_view tls;   // "TLSv1.3"; empty: none
   mqtt::Version version = mqtt::Version::k311;
-  std::uint64_t connected_ms = 0;  // for so long
-  std::uint64_t idle_ms = 0;       // since its last bytes
+  std::uint64_t opened_ms = 0;  // in the loop's time
+  std::uint64_t idle_ms = 0;    // since its last bytes
   std::uint32_t session_expiry_s = 0;
   std::uint16_t keep_alive_s = 0;
   std::uint16_t listener_index = 0;  // for Sessions::listener()
