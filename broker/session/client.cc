@@ -11,11 +11,13 @@ namespace tern::session {
 using mqtt::PacketType;
 using mqtt::Reason;
 
+constexpr std::uint64_t kOpenedMask = (std::uint64_t{1} << 38U) - 1;
+
 Client::Client(Sessions& owner, net::Connection& accepted, std::uint16_t listener_number)
     : sessions(owner),
       connection(accepted),
-      opened_s(static_cast<std::uint32_t>(owner.now_ms() / 1000)),
-      listener_index(listener_number) {
+      listener_index(listener_number),
+      opened_low_ms(owner.now_ms() & kOpenedMask) {
   parts.Create<Handshake>(*this);
   deadlines.LimitHandshake(static_cast<std::uint64_t>(sessions.settings().connect_timeout.count()));
 }
@@ -119,7 +121,7 @@ bool Client::MustWait(const mqtt::Frame& frame) {
 void Client::BeginServing(const ClaimAnswer& answer) {
   phase = Phase::kConnected;
   is_accepted = true;
-  opened_s = static_cast<std::uint32_t>(sessions.now_ms() / 1000);
+  opened_low_ms = sessions.now_ms() & kOpenedMask;
   is_durable = answer.durable;
   id_hash = HashClientId(id);
   sessions.counters().connected.Add();
@@ -184,6 +186,10 @@ Ending& Client::ending() {
 
 const ListenerOptions& Client::listener() const noexcept {
   return sessions.listener(listener_index);
+}
+
+std::uint64_t Client::opened_ms() const noexcept {
+  return sessions.now_ms() - ((sessions.now_ms() - opened_low_ms) & kOpenedMask);
 }
 
 std::uint8_t Client::max_qos() const noexcept {

@@ -82,7 +82,8 @@ class Client final : public net::Handler {
   }
   [[nodiscard]] const ListenerOptions& listener() const noexcept;
   [[nodiscard]] std::uint8_t max_qos() const noexcept;
-  [[nodiscard]] std::uint64_t opened_ms() const noexcept { return std::uint64_t{opened_s} * 1000; }
+  // In the loop's time. From CONNACK on, the time of that.
+  [[nodiscard]] std::uint64_t opened_ms() const noexcept;
   // It has sent DISCONNECT or was sent away, and its end needs no further call.
   [[nodiscard]] bool is_ending() const noexcept {
     return phase == Phase::kEnding || connection.output_ended();
@@ -107,16 +108,16 @@ class Client final : public net::Handler {
   std::uint32_t id_hash = 0;
 
   std::uint32_t merge_place = 0;  // for Fanout
-  std::uint32_t opened_s;         // in the loop's time; from CONNACK on, the time of that
   const std::uint16_t listener_index;
-  Phase phase = Phase::kNew;
+  Phase phase : 3 = Phase::kNew;
   bool is_claimed : 1 = false;   // The store knows the connection, and must be told of its end.
   bool is_accepted : 1 = false;  // It has reached kConnected.
   bool is_durable : 1 = false;
   bool is_own_bridge : 1 = false;
   bool has_will : 1 = false;
-  bool is_watched : 1 = false;    // Its deliveries are authorized one by one.
-  bool is_replaying : 1 = false;  // It has a RetainedReplay.
+  bool is_watched : 1 = false;       // Its deliveries are authorized one by one.
+  bool is_replaying : 1 = false;     // It has a RetainedReplay.
+  std::uint64_t opened_low_ms : 38;  // The low bits suffice for a connection of eight years.
 
   Outbound outbound;
   Inbound inbound;

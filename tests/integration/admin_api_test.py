@@ -8,6 +8,7 @@ import signal
 import socket
 import tempfile
 import threading
+import time
 import urllib.parse
 
 from harness import BrokerTest, OwnBrokerTest, main, ternmq_only, wait_for
@@ -60,6 +61,7 @@ class ApiTest(BrokerTest):
 class Clients(ApiTest):
     def test_a_client_is_shown_as_it_is(self):
         name = unique("shown/by its name")
+        began = time.gmtime(time.time() - 0.002)  # The broker counts whole milliseconds.
         client = self.connect(name, expiry_s=100)
         client.subscribe("a/#", "b", qos=1)
         shown = self.get(f"/clients/{part(name)}")
@@ -67,6 +69,7 @@ class Clients(ApiTest):
         self.assertEqual(shown["address"], "127.0.0.1:%d" % client.socket.getsockname()[1])
         self.assertEqual((shown["listener"], shown["protocol"], shown["tls"]), ("mqtt", "5.0", ""))
         self.assertEqual((shown["session_expiry_s"], shown["durable"], shown["subscriptions"]), (100, True, 2))
+        self.assertTrue(began[:6] <= time.strptime(shown["connected_at"], "%Y-%m-%dT%H:%M:%SZ")[:6] <= time.gmtime()[:6], shown)
         self.assertIn(shown, [{**other, "idle_s": shown["idle_s"]} for other in self.pages("/clients", "clients")])
 
     def test_what_a_client_has_not_acknowledged_is_counted(self):

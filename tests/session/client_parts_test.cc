@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <chrono>
+#include <cstdint>
 #include <string>
 
 #include "broker/session/client.h"
@@ -81,6 +83,17 @@ TEST_F(ClientParts, TheEndOfAConnectionAccountsForItsWindowAndQueue) {
   EXPECT_EQ(rig_.counters().queued.Value(), 0);
   EXPECT_EQ(rig_.counters().queued_bytes.Value(), 0);
   EXPECT_EQ(rig_.counters().inflight.Value(), 0);
+}
+
+TEST_F(ClientParts, TheTimeOfTheConnackIsKeptToTheMillisecond) {
+  // To the middle of a second.
+  rig_.Pass(std::chrono::milliseconds(1500 - rig_.sessions().now_ms() % 1000));
+  const std::uint64_t before_ms = rig_.sessions().now_ms();
+  rig_.Connect(MakeConnect(false));
+  const std::uint64_t after_ms = rig_.sessions().now_ms();
+  rig_.Pass(std::chrono::seconds(3));
+  EXPECT_GE(client().opened_ms(), before_ms);
+  EXPECT_LE(client().opened_ms(), after_ms);
 }
 
 TEST(Mount, StripsWhatItHasQualified) {
