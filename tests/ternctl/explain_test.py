@@ -448,6 +448,7 @@ class LostHistory(unittest.TestCase):
             node.start_again().await_ready()
             end = wait_for(lambda: find_client_report(node, "c"), "the session")["last_disconnect"]
             self.assertEqual(end["cause"], "unknown")
+            self.assertIn("the time is an estimate", end["detail"])
             self.assertGreater(end["time"], time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(time.time() - 300)))
 
 

@@ -76,7 +76,8 @@ class Participants {
   std::vector<Cluster::Member> down_;
 };
 
-// The history is in memory, but a session's expiry tells when its client left.
+// The history is in memory, but a session's expiry tells for how long its client has been away.
+// The expiry pauses while the shard has no leader.
 void InferLastDisconnect(v1::ClientReport& report) {
   using google::protobuf::util::TimeUtil;
   const v1::Session& session = report.session();
@@ -85,7 +86,9 @@ void InferLastDisconnect(v1::ClientReport& report) {
   v1::ConnectionEnd& end = *report.mutable_last_disconnect();
   end.mutable_time()->set_seconds(TimeUtil::GetCurrentTime().seconds() - offline_s);
   end.set_cause("unknown");
-  end.set_detail("the cause is no longer on record");
+  end.set_detail(
+      "the cause is no longer on record, and the time is an estimate that is too late by any "
+      "downtime since then");
   end.set_user_name(session.user_name());
 }
 
