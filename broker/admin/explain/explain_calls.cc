@@ -77,7 +77,7 @@ class Participants {
 };
 
 // The history is in memory, but a session's expiry tells for how long its client has been away.
-// The expiry pauses while the shard has no leader.
+// A restart or a failover sets that back.
 void InferLastDisconnect(v1::ClientReport& report) {
   using google::protobuf::util::TimeUtil;
   const v1::Session& session = report.session();
@@ -86,9 +86,7 @@ void InferLastDisconnect(v1::ClientReport& report) {
   v1::ConnectionEnd& end = *report.mutable_last_disconnect();
   end.mutable_time()->set_seconds(TimeUtil::GetCurrentTime().seconds() - offline_s);
   end.set_cause("unknown");
-  end.set_detail(
-      "the cause is no longer on record, and the time is an estimate that is too late by any "
-      "downtime since then");
+  end.set_detail("the cause is no longer on record, and the time is an estimate that can be late");
   end.set_user_name(session.user_name());
 }
 
