@@ -35,7 +35,7 @@ option(TERN_SUITES "Have the sanitizer and fuzzing suites as tests of this build
 # Where a preset asks for a unity build, a target is one translation unit: headers are read and
 # templates instantiated once, which more than halves the time.
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
-# No object knows where its clone is, so ccache serves one clone with the work of another.
+# No object contains the path of its clone.
 add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
 
 find_program(CCACHE ccache)
