@@ -441,6 +441,37 @@ class LostHistory(unittest.TestCase):
             finally:
                 nodes[2].process.send_signal(signal.SIGCONT)
 
+    def test_an_earlier_disconnect_is_not_stated_to_be_the_last_after_another_node_restarted(self):
+        doubt = "a later disconnect may be missing"
+        clients = {"durable": DURABLE, "ephemeral": {}}
+        with Cluster(3) as nodes:
+            def find_end(name, node):
+                end = (find_client_report(nodes[0], name) or {}).get("last_disconnect", {})
+                return end.get("node") == node and end
+
+            def visit(name, number):
+                RawClient(nodes[number].port, client_id=name, props=clients[name]).disconnect()
+                return wait_for(lambda: find_end(name, f"tern-{number}"), f"the disconnect of {name}", DEADLINE_S)
+
+            for name in clients:
+                visit(name, 0)
+                self.assertNotIn(doubt, visit(name, 2)["detail"])
+            nodes[2].stop()
+            nodes[2].start_again().await_ready()
+            for name in clients:
+                wait_for(lambda name=name: doubt in (find_end(name, "tern-0") or {}).get("detail", ""), "the doubt", DEADLINE_S)
+                self.assertNotIn(doubt, visit(name, 1)["detail"])
+
+    def test_after_a_crash_the_time_is_that_of_the_restart_and_says_so(self):
+        with BrokerProcess() as node:
+            client = RawClient(node.port, client_id="c", props=DURABLE)
+            node.kill()
+            client.close()
+            node.start_again().await_ready()
+            end = wait_for(lambda: (find_client_report(node, "c") or {}).get("last_disconnect"), "the loss of the client")
+            self.assertEqual((end["cause"], end["detail"]),
+                             ("node_lost", "its node was declared down at that time; the connection may have ended earlier"))
+
     def test_after_a_restart_a_session_still_tells_when_its_client_left(self):
         with BrokerProcess() as node:
             RawClient(node.port, client_id="c", props=DURABLE).disconnect()

@@ -10,6 +10,7 @@
 // loops; the API is closed before Stop(), and Stop() comes before the reactors end.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -63,6 +64,8 @@ class NodeCalls {
 
   // For the files above.
   [[nodiscard]] const std::string& name() const { return name_; }
+  // In loop time. No client was served before it.
+  [[nodiscard]] std::uint64_t started_ms() const { return started_ms_; }
   [[nodiscard]] std::span<const std::unique_ptr<session::Sessions>> reactors() const {
     return reactors_;
   }
@@ -97,6 +100,8 @@ class NodeCalls {
   void UseTraces(const Traces::Set& running);
 
   const std::string name_;
+  const std::uint64_t started_ms_ =
+      std::chrono::steady_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
   const std::span<const std::unique_ptr<session::Sessions>> reactors_;
   replica::ShardLoops& store_;
   const config::Mqtt& settings_;

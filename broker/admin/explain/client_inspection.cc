@@ -296,6 +296,7 @@ Outcome InspectClient(NodeCalls& node, const v1::InspectClientRequest& request,
                           [&node, request] { return InspectSession(node, request); });
   if (!stored) return TooSlow();
   response.set_leads(stored->response.leads());
+  *response.mutable_started_at() = ToTimestamp(node.started_ms());
   MergeClientReport(stored->response.report(), *response.mutable_report());
   const std::optional<std::uint32_t> home = node.ReactorOf(stored->connection);
   for (std::uint32_t number = 0; number < node.reactors().size(); ++number) {

@@ -76,6 +76,19 @@ class Participants {
   std::vector<Cluster::Member> down_;
 };
 
+// A disconnect is recorded in the memory of one node. A node that has started since the latest
+// record may therefore have lost a later one. The session's expiry cannot settle that, because a
+// failover extends it and many clients have none.
+void QualifyLastDisconnect(const std::vector<v1::InspectClientResponse>& parts,
+                           v1::ClientReport& report) {
+  const auto has_started_since = [&report](const v1::InspectClientResponse& part) {
+    return part.started_at() > report.last_disconnect().time();
+  };
+  if (!report.has_last_disconnect() || std::ranges::none_of(parts, has_started_since)) return;
+  report.mutable_last_disconnect()->mutable_detail()->append(
+      "; a later disconnect may be missing, because a node has started since then");
+}
+
 // The history is in memory, but a session's expiry tells for how long its client has been away.
 // A restart or a failover sets that back.
 void InferLastDisconnect(v1::ClientReport& report) {
@@ -131,6 +144,7 @@ v1::ClientReport CollectClientReport(Participants& participants, const std::stri
   if (!has_leader) {
     participants.ReportMissing({}, "no leader answered for the shard of " + client_id);
   }
+  QualifyLastDisconnect(parts, report);
   InferLastDisconnect(report);
   if (report.has_connection()) {
     report.set_state("connected");

@@ -80,8 +80,10 @@ void LeaderContext::RecordDrop(std::string_view client_id, session::DropReason r
 void LeaderContext::RecordDisconnect(std::string_view client_id, session::DisconnectReason cause) {
   const bool is_lost = cause == session::DisconnectReason::kNodeLost;
   history.RecordDisconnect(
-      client_id, {static_cast<std::uint64_t>(now_ms), cause,
-                  is_lost ? "its node was declared down" : "its node was shut down or drained"});
+      client_id,
+      {static_cast<std::uint64_t>(now_ms), cause,
+       is_lost ? "its node was declared down at that time; the connection may have ended earlier"
+               : "its node was shut down or drained"});
 }
 
 std::string LeaderContext::MakeScope(const LedSession& session, std::string_view filter) const {
