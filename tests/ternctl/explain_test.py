@@ -469,18 +469,21 @@ class LostHistory(unittest.TestCase):
             client.close()
             node.start_again().await_ready()
             end = wait_for(lambda: (find_client_report(node, "c") or {}).get("last_disconnect"), "the loss of the client")
-            self.assertEqual((end["cause"], end["detail"]),
-                             ("node_lost", "its node was declared down at that time; the connection may have ended earlier"))
+            self.assertEqual(end["cause"], "node_lost")
+            self.assertEqual(end["detail"],
+                             "its node was found to have failed at that time; the connection may have ended earlier")
 
     def test_after_a_restart_a_session_still_tells_when_its_client_left(self):
         with BrokerProcess() as node:
             RawClient(node.port, client_id="c", props=DURABLE).disconnect()
+            RawClient(node.port, client_id="ephemeral").disconnect()
             node.stop()
             node.start_again().await_ready()
             end = wait_for(lambda: find_client_report(node, "c"), "the session")["last_disconnect"]
             self.assertEqual(end["cause"], "unknown")
             self.assertIn("the time is an estimate", end["detail"])
             self.assertGreater(end["time"], time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(time.time() - 300)))
+            self.assertIn("A node forgets them when it restarts", ask(node, "GET", "/explain/clients/ephemeral")[1]["summary"])
 
 
 if __name__ == "__main__":

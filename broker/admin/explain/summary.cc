@@ -233,7 +233,9 @@ std::string SummarizeClient(const v1::ExplainClientResponse& response) {
   text += DescribeStuckSession(client);
   const std::string ends = DescribeLastEnds(client);
   if (!client.client_id().starts_with(session::kBridgeSessionPrefix)) {
-    text += ends.empty() ? " No disconnect or refusal is on record." : ends;
+    text += ends.empty()
+                ? " No disconnect or refusal is on record. A node forgets them when it restarts."
+                : ends;
   }
   if (client.has_session() || client.state() == "connected") text += DescribeNamesakes(client);
   if (!client.drops().empty()) {

@@ -82,8 +82,9 @@ void LeaderContext::RecordDisconnect(std::string_view client_id, session::Discon
   history.RecordDisconnect(
       client_id,
       {static_cast<std::uint64_t>(now_ms), cause,
-       is_lost ? "its node was declared down at that time; the connection may have ended earlier"
-               : "its node was shut down or drained"});
+       is_lost
+           ? "its node was found to have failed at that time; the connection may have ended earlier"
+           : "its node was shut down or drained"});
 }
 
 std::string LeaderContext::MakeScope(const LedSession& session, std::string_view filter) const {
